@@ -54,7 +54,7 @@ extension Region {
         }
         if shard.unbilledWork > 0 { shard.billWork(to: place.request) }
         var outcome = outcome
-        if !admission.keyLocks.isEmpty {
+        if !admission.keyLocks.isEmpty || !hasLeadership {
             outcome = listingKeyLocks(
                 in: outcome, of: shard.requests[place.request]?.reads?.commands[place.index])
         }

@@ -36,9 +36,9 @@ extension LockLines {
         return found
     }
 
-    func listing(limit: Int) -> [InspectionReport.Holder] {
+    func listing(of range: KeyRange, limit: Int) -> [InspectionReport.Holder] {
         var waiterCounts: [OpenID: Int] = [:]
-        for key in Set(places.values.lazy.map(\.key)) {
+        for key in Set(places.values.lazy.map(\.key)) where range.contains(key) {
             guard let line = all[key] else { continue }
             let holders = Set(line.grants.map(\.id))
             var (count, upgraders) = (0, Set<OpenID>())
@@ -53,7 +53,7 @@ extension LockLines {
         }
         return oldest(limit: limit).map { id in
             var listed = InspectionReport.Holder(id)
-            let held = heldKeys[id]?.all ?? []
+            let held = heldKeys[id]?[range] ?? []
             (listed.keyCount, listed.firstKey) = (held.count, held.first)
             listed.mode = listed.firstKey.flatMap { all[$0]?.mode(of: id) } ?? .exclusive
             listed.waiterCount = waiterCounts[id] ?? 0
@@ -69,13 +69,17 @@ extension KeyLocks {
     }
 
     /// Also lists the transactions that have only reserved a range, with its start.
-    func listing(limit: Int) -> [InspectionReport.Holder] {
-        var listed = lines.listing(limit: limit)
+    /// - Parameter range: only its keys count, because the gateway adds up the lists of its pieces.
+    ///   After a merge, one region gets two of them.
+    func listing(of range: KeyRange, limit: Int) -> [InspectionReport.Holder] {
+        var listed = lines.listing(of: range, limit: limit)
         for one in reservations.all where one.stopsWrites {
             guard !listed.contains(where: { $0.id == one.owner }) else { continue }
             var holder = InspectionReport.Holder(one.owner)
             holder.firstKey = one.range.start
-            holder.waiterCount = lines.places.values.count { one.holdsBack($0.id, at: $0.key) }
+            holder.waiterCount = lines.places.values.count {
+                range.contains($0.key) && one.holdsBack($0.id, at: $0.key)
+            }
             listed.append(holder)
         }
         return listed

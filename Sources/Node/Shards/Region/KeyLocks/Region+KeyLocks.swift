@@ -208,13 +208,16 @@ extension Region {
         return report
     }
 
-    /// Adds the open transactions to the outcome of `/v1/locks`.
+    /// Adds the open transactions to the outcome of `/v1/locks`. If the leadership has ended during
+    /// that read, only the next leader knows them.
     func listingKeyLocks(in outcome: Outcome, of command: Command?) -> Outcome {
         guard case .transaction(var found) = outcome,
             case .inspected(var report)? = found.results.first,
             case .inspect(let asked)? = command?.work?.then.first, asked.key == nil
         else { return outcome }
-        report.add(admission.keyLocks.listing(limit: asked.limit), limit: asked.limit)
+        guard hasLeadership else { return .refused(.noLeader) }
+        let holders = admission.keyLocks.listing(of: asked.range ?? .all, limit: asked.limit)
+        report.add(holders, limit: asked.limit)
         found.results = [.inspected(report)]
         return .transaction(found)
     }
