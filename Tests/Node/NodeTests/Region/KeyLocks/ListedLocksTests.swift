@@ -1,3 +1,4 @@
+// What a region adds to `/v1/locks` while its leader or its borders change.
 import Base
 import Commands
 import Node
