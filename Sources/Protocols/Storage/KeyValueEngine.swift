@@ -91,10 +91,10 @@ package protocol EngineView: AnyObject, Sendable {
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) -> ScanOutcome
 
-    /// A forward scan of the raw family that may block. It ends with `notCached` where the engine
-    /// would step over more than `deletionsMax` deleted entries in a row.
+    /// A scan of the raw family that may block. It ends with `notCached` where the engine would
+    /// step over more than `deletionsMax` deleted entries in a row.
     func scan(
-        _ range: KeyRange, deletionsMax: Int?,
+        _ range: KeyRange, reverse: Bool, deletionsMax: Int?,
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) -> ScanOutcome
 
@@ -105,11 +105,11 @@ package protocol EngineView: AnyObject, Sendable {
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) -> ScanOutcome
 
-    /// `scanGroup` for one of many reads that may block. The view may keep an iterator for them.
+    /// `scanGroup` for one of many reads. The view may keep an iterator for them.
     func scanAnotherGroup(
-        from start: Key,
+        from start: Key, tier: ReadTier,
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
-    ) throws(StorageError)
+    ) throws(StorageError) -> ScanOutcome
 
     /// A forward scan of the raw family that may block, and adds no blocks to the cache.
     func scanOnce(
@@ -138,10 +138,10 @@ extension EngineView {
     package var deletedRuns: RunsOfView? { nil }
 
     package func scanAnotherGroup(
-        from start: Key,
+        from start: Key, tier: ReadTier,
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
-    ) throws(StorageError) {
-        _ = try scanGroup(from: start, tier: .disk, visit)
+    ) throws(StorageError) -> ScanOutcome {
+        try scanGroup(from: start, tier: tier, visit)
     }
 
     package func scanOnce(
@@ -152,10 +152,10 @@ extension EngineView {
     }
 
     package func scan(
-        _ range: KeyRange, deletionsMax: Int?,
+        _ range: KeyRange, reverse: Bool, deletionsMax: Int?,
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) -> ScanOutcome {
-        try scan(.raw, range, reverse: false, tier: .disk, visit)
+        try scan(.raw, range, reverse: reverse, tier: .disk, visit)
     }
 }
 

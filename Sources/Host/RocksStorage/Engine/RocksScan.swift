@@ -73,9 +73,12 @@ final class GroupIterator: @unchecked Sendable {
     func scan(
         from start: Key,
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
-    ) throws(StorageError) {
+    ) throws(StorageError) -> ScanOutcome {
         withCChars(start.bytes) { start, count in rocksdb_iter_seek(iterator, start, count) }
-        _ = try walk(iterator, reverse: false, .unlimited, visit)
+        switch try walk(iterator, reverse: false, .unlimited, visit) {
+        case .ended(let outcome): return outcome
+        case .spent: fatalError("a scan without a limit of bytes ends by itself")
+        }
     }
 }
 

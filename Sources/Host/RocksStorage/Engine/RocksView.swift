@@ -55,26 +55,28 @@ final class RocksView: EngineView, @unchecked Sendable {
     }
 
     func scan(
-        _ range: KeyRange, deletionsMax: Int?,
+        _ range: KeyRange, reverse: Bool, deletionsMax: Int?,
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) -> ScanOutcome {
         guard !range.isEmpty else { return .complete }
         let options = makeReadOptions(.disk, snapshot: snapshot)
         defer { rocksdb_readoptions_destroy(options) }
         rocksdb_readoptions_set_max_skippable_internal_keys(options, UInt64(deletionsMax ?? 0))
-        switch try database.scan(.raw, range, false, options, .unlimited, visit) {
+        switch try database.scan(.raw, range, reverse, options, .unlimited, visit) {
         case .ended(let outcome): return outcome
         case .spent: fatalError("an unlimited budget cannot be spent")
         }
     }
 
     func scanAnotherGroup(
-        from start: Key,
+        from start: Key, tier: ReadTier,
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
-    ) throws(StorageError) {
+    ) throws(StorageError) -> ScanOutcome {
+        guard tier == .disk else { return try scanGroup(from: start, tier: tier, visit) }
         let iterator = spare.withLock { $0.take() } ?? GroupIterator(database, snapshot: snapshot)
-        try iterator.scan(from: start, visit)
+        let outcome = try iterator.scan(from: start, visit)
         spare.withLock { $0 = iterator }
+        return outcome
     }
 
     func scanOnce(

@@ -39,8 +39,9 @@ extension VersionReader {
     ) throws(Interruption) -> Candidate.Reading {
         guard isWanted() else { throw .ruling(.unwanted) }
         var found = Candidate.Reading(looks: 1)
+        let isCached: Bool
         do throws(StorageError) {
-            try show(candidate.row) { key, entry in
+            isCached = try show(candidate.row) { key, entry in
                 found.visible = entry.version
                 found.looks += entry.value.count / (Limits.bytesPerCost * Limits.costPerSeek)
                 found.goesOn =
@@ -51,6 +52,7 @@ extension VersionReader {
         } catch {
             throw .storage(error)
         }
+        guard isCached else { throw .ruling(.notCached) }
         return found
     }
 }

@@ -75,7 +75,8 @@ struct EntryWalk {
         var failure: Interruption?
         let outcome: ScanOutcome
         do throws(StorageError) {
-            outcome = try view.scan(entries, deletionsMax: deletionsMax) { key, record in
+            outcome = try view.scan(entries, reverse: false, deletionsMax: deletionsMax) {
+                key, record in
                 do throws(Interruption) {
                     try step(key, record, of: rows, visit)
                 } catch {

@@ -221,17 +221,22 @@ package struct VersionReader {
         return meter.pass(key, record, isWanted) ? nil : .unwanted
     }
 
-    /// Visits the value of one key, without a copy, on a reader thread.
+    /// Visits the value of one key, without a copy. Returns false if memory does not have it.
     func show(
         _ key: Key, _ visit: (_ key: UnsafeRawBufferPointer, _ entry: Entry) -> ScanStep
-    ) throws(StorageError) {
+    ) throws(StorageError) -> Bool {
         var walk = VersionWalk(version: version, wall: wall, reverse: false, steppedOverMax: 1)
-        try view.scanAnotherGroup(from: VersionedSpace.key(key, at: version)) { stored, record in
+        let start = VersionedSpace.key(key, at: version)
+        var isTooLarge = false
+        let outcome = try view.scanAnotherGroup(from: start, tier: tier) { stored, record in
+            isTooLarge = record.count > bytesMax
+            guard !isTooLarge else { return .stop }
             noteDiscarded(byteCount: record.count, isWanted)
             _ = walk.step(stored, record, visit)
             return .stop
         }
         if let error = walk.error { throw .corrupt("a version: \(error)") }
+        return outcome != .notCached && !isTooLarge
     }
 
     /// Visits the value of one key within a scan. Returns nil if the scan goes on.

@@ -248,7 +248,7 @@ private func writeAsEarlierProgram(_ batch: WriteBatch, path: String) throws {
             #expect(try records(from: key, in: view, .cached) ?? expected == expected)
             #expect(try records(from: key, in: view) == expected)
             var first: Bytes?
-            try view.scanAnotherGroup(from: key) { key, value in
+            _ = try view.scanAnotherGroup(from: key, tier: .disk) { key, value in
                 first = Bytes(key) + value
                 return .stop
             }

@@ -13,7 +13,8 @@ struct PassedDeletionsTests {
         try subject.rocks.write(batch, sync: false)
         for limit in [50, 400, nil] {
             var seen = Bytes()
-            let outcome = try subject.rocks.view().scan(.all, deletionsMax: limit) { key, _ in
+            let view = subject.rocks.view()
+            let outcome = try view.scan(.all, reverse: false, deletionsMax: limit) { key, _ in
                 seen.append(key[1])
                 return .more
             }
