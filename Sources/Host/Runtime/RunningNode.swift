@@ -166,6 +166,7 @@ package final class RunningNode: Sendable {
         for core in parts.cores { core.post([.gateway(.stopping)]) }
         if notice > .zero, try await !parts.stores.isAlone() { try await Task.sleep(for: notice) }
         if await failpoints.reachedAside(.drainYield) != .kept { try await parts.stores.yield() }
+        parts.cores[0].post([.shard(.stopping)])
         try await listeners.close()
         await failpoints.reachedAside(.drainQuiet)
         // All cores drain at the same time, because a waiting one would continue to accept

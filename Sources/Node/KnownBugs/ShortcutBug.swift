@@ -6,6 +6,8 @@ package enum ShortcutBug: String, CaseIterable, Hashable, Sendable {
     case reserveNeedsNoLease
     /// A new leader raises its clock to the end of the reserve at once.
     case clockJumpsToReserve
+    /// A leader without followers does so after a crash.
+    case restartJumpsToReserve
     /// Region 1 closes the versions up to the end of its reserve.
     case reserveIsClosed
     /// The stored status of a region keeps a lease that a step has ended.
@@ -18,6 +20,10 @@ package enum ShortcutBug: String, CaseIterable, Hashable, Sendable {
     case futureReadVersionCommits
     /// A read at an issued version does not wait for the timestamps that its leader has requested.
     case issuedReadPassesGrant
+    /// A read of a few keys skips the unapplied entries although one of its keys is latched.
+    case keyReadPassesLatch
+    /// The same although a transaction with a range may write one of its keys.
+    case keyReadPassesWideWrite
     /// A version counts as issued because a client has named it.
     case namedVersionIsIssued
     /// The pieces of a page are joined in the order of their arrival.
@@ -48,6 +54,8 @@ package enum ShortcutBug: String, CaseIterable, Hashable, Sendable {
     case readersStarveWriter
     /// A request for a lock waits for a two-phase commit beyond its `wait_seconds`.
     case commitWaitHasNoEnd
+    /// A step compares with its first locks, and then waits for another one.
+    case comparisonPrecedesLock
     /// A write of a batch passes a lock that has stopped an earlier write of its key.
     case batchPassesStoppedWrite
     /// The members of a group go into several entries, and build on those in flight.

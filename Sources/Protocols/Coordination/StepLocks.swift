@@ -77,6 +77,40 @@ package struct LockReturn: Sendable {
 }
 
 extension OpenCall {
+    /// Bytes of comparisons that wait with a lock. The descriptions of a few SQL tables fit, and
+    /// a leader with 1,000 waiters keeps 16 MiB.
+    private static let comparedBytesMax = 16 << 10
+
+    /// Whether its locks are all that it needs of the regions before its comparisons, and these are
+    /// small enough to wait in the queue of a key.
+    func mayCompareWithLocks(in buffer: borrowing OpenBuffer) -> Bool {
+        guard (1...StepRun.keysAtOnce).contains(work.comparisons.count) else { return false }
+        var room = Self.comparedBytesMax
+        for comparison in work.comparisons {
+            room -= comparison.key.bytes.count
+            switch comparison.expectation {
+            case .present, .absent, .number: break
+            case .anyVersion(let versions), .noVersion(let versions):
+                room -= versions.count * MemoryLayout<Timestamp>.size
+            case .value(let value), .otherValue(let value): room -= value.count
+            case .member: return false
+            }
+        }
+        guard room >= 0 else { return false }
+        for (place, operation) in work.then.enumerated() {
+            switch operation {
+            case .put, .delete, .unlock: break
+            case .get(let key):
+                if buffer.writes[key] == nil, modeOfGet(at: place, in: buffer) == nil {
+                    return false
+                }
+            // A scan reads later, and the failure of a patch precedes that of a comparison.
+            default: return false
+            }
+        }
+        return true
+    }
+
     /// The mode under which a get reads the newest value; nil if it reads the snapshot. History if
     /// a plain get used an `exists` lock: (1) it reads 100, (2) another client puts 90, (3) the
     /// commit finds that the key still exists.

@@ -2,6 +2,8 @@
 ///
 ///     lock their keys, ascending ─▶ read and write, in the order of the request ─▶ compare
 ///
+/// If nothing is read after the locks, the last command for them also compares (`StepLocks`).
+///
 /// A run that fails is taken back as a whole. Without a wait, an operation whose key has another
 /// holder fails by itself.
 package import Base
@@ -16,6 +18,12 @@ package struct StepRun: Sendable {
         case lock([Command])
         case read(Transaction)
         case end(OpenReport)
+    }
+
+    package enum Comparing: Sendable {
+        case apart, withLastLock
+        /// Used only by a known bug.
+        case withAnyLock
     }
 
     private enum RangeRead: Sendable {
@@ -46,6 +54,7 @@ package struct StepRun: Sendable {
     /// The keys of its unlocks, unless it has read them again, and the modes that others keep.
     private var unlocked: Set<Key> = []
     private var keptModes: [Key: LockMode] = [:]
+    private var comparing = Comparing.apart
     private var hasCompared = false
 
     private var outcomes: [Outcome] = []
@@ -57,7 +66,7 @@ package struct StepRun: Sendable {
 
     package init(
         _ call: OpenCall, in buffer: borrowing OpenBuffer, limits: OpenLimits,
-        until waitEnd: Instant
+        comparing: Comparing, until waitEnd: Instant
     ) {
         (self.call, self.limits, self.waitEnd) = (call, limits, waitEnd)
         guard let locks = StepLocks(call, in: buffer, limit: limits.locks) else {
@@ -65,6 +74,7 @@ package struct StepRun: Sendable {
             return
         }
         (wanted, keysToRead) = (locks.wanted[...], locks.keysToRead)
+        if call.mayCompareWithLocks(in: buffer) { self.comparing = comparing }
     }
 
     /// A run that only takes the locks that have stopped a commit. The keys ascend.
@@ -154,7 +164,10 @@ package struct StepRun: Sendable {
                 if case .found(let value)? = found.results.first { value.version } else { nil }
             if actual.map(versions.contains) != true { mismatch = .init(index: 0, actual: actual) }
         }
-        guard let mismatch else { return }
+        if let mismatch { fail(with: mismatch) }
+    }
+
+    private mutating func fail(with mismatch: TransactionOutcome.Mismatch) {
         failure = OpenReport(.refused)
         failure?.outcomes = [.transaction(.init(version: .zero, mismatch: mismatch, results: []))]
     }
@@ -172,11 +185,19 @@ package struct StepRun: Sendable {
             if buffer.lock(of: lock.key) == nil { newLocks.add(lock.key) }
             if let mode = lock.upgradedFrom { formerModes[lock.key] = mode }
         }
-        return (waits ? [Array(awaited)] : awaited.map { [$0] }).map { locks in
+        let groups = waits ? [Array(awaited)] : awaited.map { [$0] }
+        // History: (1) a comparison holds, (2) a further lock waits, (3) its holder changes the
+        // compared key, (4) the step succeeds.
+        let isLast = rest.isEmpty && groups.count == 1
+        let compares = comparing == .withLastLock && isLast || comparing == .withAnyLock
+        return groups.map { locks in
             var take = Transaction(
                 then: locks.filter { keysToRead.contains($0.key) }.map { .get($0.key) })
             take.hold = KeyHold(.take, locks, by: call.id, wait: max(waitEnd, now).since(now))
-            return .transaction(take)
+            guard compares else { return .transaction(take) }
+            var joined = take
+            joined.comparisons = call.work.comparisons
+            return .transaction(regions.route(ofAll: .transaction(joined)) == nil ? take : joined)
         }
     }
 
@@ -201,7 +222,14 @@ package struct StepRun: Sendable {
                 failure = OpenReport(.lockTimeout, uses: [KeyUse(call.id, key)])
             case .lost(let key): failure = OpenReport(.conflict, uses: [KeyUse(call.id, key)])
             case .unsettledValue, .expiries, .otherCommit, nil:
+                if case .transaction(let found) = outcome, let mismatch = found.mismatch {
+                    fail(with: mismatch)
+                    continue
+                }
                 guard let taken = success(of: outcome) else { continue }
+                if case .transaction(let take) = commands[place], !take.comparisons.isEmpty {
+                    hasCompared = true
+                }
                 var results = taken.results[...]
                 for var lock in commands[place].hold?.keys ?? [] {
                     lock.since = taken.version

@@ -12,7 +12,7 @@ import Transactions
         var call = OpenCall(.step, OpenID(anchor: .least))
         (call.work.then, call.wait) = (keys.map { .delete($0, returnPrevious: false) }, .zero)
         var buffer = OpenBuffer()
-        var run = StepRun(call, in: buffer, limits: OpenLimits(), until: .origin)
+        var run = StepRun(call, in: buffer, limits: OpenLimits(), comparing: .apart, until: .origin)
         let taken = Outcome.transaction(TransactionOutcome(version: .zero, results: []))
         var asked: [[Key]] = []
         for outcomes in [[.refused(.noLeader), taken], [taken]] {
@@ -23,5 +23,79 @@ import Transactions
         }
         #expect(asked == [keys, [keys[0]]])
         #expect(buffer.locks.map(\.key) == keys)
+    }
+
+    /// Locks its keys and compares key 9.
+    private struct Step {
+        var buffer = OpenBuffer()
+        var run: StepRun
+
+        init(
+            _ operations: [Transaction.Operation], waits: Bool = true,
+            comparing: StepRun.Comparing = .withLastLock
+        ) {
+            var call = OpenCall(.step, OpenID(anchor: .least))
+            call.work = Transaction(comparisons: [.init(Key([9]), .absent)], then: operations)
+            call.wait = waits ? .seconds(1) : .zero
+            run = StepRun(
+                call, in: buffer, limits: OpenLimits(), comparing: comparing, until: .origin)
+        }
+
+        mutating func next() -> StepRun.Next { run.next(in: &buffer, by: RegionMap(), at: .origin) }
+
+        /// Answers all commands for locks, and returns which of them have compared.
+        mutating func lock(with outcome: Outcome = StepRunTests.taken) -> [Bool] {
+            var compared: [Bool] = []
+            for _ in 0..<10 {
+                guard case .lock(let commands) = next() else { break }
+                for case .transaction(let take) in commands {
+                    compared.append(!take.comparisons.isEmpty)
+                }
+                run.receive(locks: commands.map { _ in outcome }, of: commands, in: &buffer)
+            }
+            return compared
+        }
+
+        mutating func status() -> OpenReport.Status? {
+            if case .end(let report) = next() { report.status } else { nil }
+        }
+    }
+
+    private static let taken = Outcome.transaction(TransactionOutcome(version: .zero, results: []))
+
+    private static func deletes(_ count: Int) -> [Transaction.Operation] {
+        (0..<count).map { .delete(Key([1, UInt8($0)]), returnPrevious: false) }
+    }
+
+    @Test func onlyTheLastCommandCompares() {
+        var step = Step(Self.deletes(StepRun.keysAtOnce + 1))
+        #expect(step.lock() == [false, true])
+        #expect(step.status() == .open)
+    }
+
+    @Test func aMismatchReturnsTheNewLocks() {
+        var step = Step(Self.deletes(2))
+        let mismatch = TransactionOutcome(
+            version: .zero, mismatch: .init(index: 0, actual: .zero), results: [])
+        #expect(step.lock(with: .transaction(mismatch)) == [true])
+        #expect(step.status() == .refused)
+        let returned = step.run.takeBack(in: &step.buffer)
+        #expect(returned.released == [Key([1, 0]), Key([1, 1])])
+    }
+
+    @Test func aBusyKeyLeavesTheComparisonsToARead() {
+        var step = Step(Self.deletes(1), waits: false)
+        #expect(step.lock(with: .commitStep(.held(Key([1, 0])))) == [true])
+        #expect(step.status() == nil)
+    }
+
+    @Test func laterReadsIndependentLocksAndEarlierLeadersCompareApart() {
+        for var step in [
+            Step(Self.deletes(1) + [.get(Key([2]))]), Step(Self.deletes(1) + [.count(.all)]),
+            Step(Self.deletes(2), waits: false), Step(Self.deletes(1), comparing: .apart),
+        ] {
+            #expect(Set(step.lock()) == [false])
+            #expect(step.status() == nil)
+        }
     }
 }

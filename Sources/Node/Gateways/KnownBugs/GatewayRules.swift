@@ -60,6 +60,9 @@ struct GatewayRules: Sendable {
     }
 
     var checksNamedVersions: Bool { !mutations.has(.namedVersionIsIssued) }
+    var comparingOfSteps: StepRun.Comparing {
+        mutations.has(.comparisonPrecedesLock) ? .withAnyLock : .withLastLock
+    }
     var joinsPiecesInOrder: Bool { !mutations.has(.piecesJoinAsTheyArrive) }
     var callsGetOwnTimestamps: Bool { !mutations.has(.joinedCallsShareTimestamps) }
     var spareTimestampsAreOld: Bool { !mutations.has(.oldStartDecidesFailure) }

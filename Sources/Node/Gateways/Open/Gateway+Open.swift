@@ -173,6 +173,7 @@ extension Gateway {
     ) {
         var turn = OpenTransaction.Turn(
             now: now, date: time.earliest(at: now), regions: routing.regions)
+        if !routing.levels.hasStore(below: .release8) { turn.comparing = rules.comparingOfSteps }
         open.hosted[handle]?.work.step(event, &turn)
         let own = open.hosted[handle]?.bill ?? Bill()
         for action in turn.actions {

@@ -8,9 +8,12 @@ internal import Transactions
 
 extension RegionRules {
     var waitsForEndOfReserve: Bool { !mutations.has(.clockJumpsToReserve) }
+    var onlyVoterWaitsForReserve: Bool { !mutations.has(.restartJumpsToReserve) }
     var closesOnlyIssuedVersions: Bool { !mutations.has(.reserveIsClosed) }
     var checksReadVersionAtGrant: Bool { !mutations.has(.futureReadVersionCommits) }
     var issuedReadsWaitForGrant: Bool { !mutations.has(.issuedReadPassesGrant) }
+    var keyReadsWaitForLatches: Bool { !mutations.has(.keyReadPassesLatch) }
+    var keyReadsWaitForWideWrites: Bool { !mutations.has(.keyReadPassesWideWrite) }
     var takersWaitForVerdicts: Bool { !mutations.has(.takerPassesVerdict) }
     var writersWaitForAllReaders: Bool { !mutations.has(.writerPassesSecondReader) }
     var writersStopLaterReaders: Bool { !mutations.has(.readersStarveWriter) }

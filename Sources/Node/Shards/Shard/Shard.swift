@@ -166,6 +166,7 @@ package struct Shard {
         case .tokensSaved(let revision): stepReporter(.saved(revision: revision), at: now)
         case .keysFetched(let fetch, let result): finish(fetch, result, at: now)
         case .storeFailed(let error): fail(error, at: now)
+        case .stopping: withFirst(at: now) { $0.endReserve(at: $1, on: &$2) }
         }
         endStep(at: now, &effects)
     }

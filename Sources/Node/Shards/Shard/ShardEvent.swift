@@ -30,6 +30,8 @@ package enum ShardEvent: Sendable {
     /// The shard's outgoing connection to that store broke. Requests from that store use another
     /// connection and continue.
     case peerUnreachable(StoreID)
+    /// For core 0: the node ends soon, and keeps the leaderships that it still has.
+    case stopping
 
     // These mean the same as for a gateway.
     case levels(ClusterLevel)

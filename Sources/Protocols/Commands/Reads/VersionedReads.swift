@@ -34,6 +34,9 @@ extension EngineRead {
                     return nil
                 }
                 switch ExpiryRule(time, record).state(expiresAt) {
+                // History: (1) a scan at a version from the reserve finds the value expired, (2) a
+                // core or a new leader whose clock is behind returns it.
+                case .valid where expiresAt <= record.bound: return .commitStep(.blocked)
                 case .valid: discarded = 0
                 case .unrecorded: return .expiryUnrecorded
                 case .expired:

@@ -124,7 +124,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     /// The scenario files that may find the bug.
     package var scenarioNames: [String] {
         if steadyLoad == .sharedRates { return ["sharing"] }
-        if case .shortcut = self, !isOfOpen { return ["distance", "names"] }
+        if case .shortcut = self, !isOfOpen { return ["syncs", "distance", "names"] }
         if isOfIndexes { return ["indexes"] }
         if isOfTokens { return ["tokens"] }
         if isOfSignIn { return ["sign-in"] }

@@ -191,6 +191,7 @@ struct TraceHash {
         case .tokensSaved, .keysFetched: mix(150)
         case .peerLost(let store): mix(13, UInt64(store.number))
         case .peerUnreachable(let store): mix(16, UInt64(store.number))
+        case .stopping: mix(8)
         case .levels: mix(17)
         case .diskSpace(let space): mix(6, space.space.freeBytes)
         case .storeFailed: mix(11)

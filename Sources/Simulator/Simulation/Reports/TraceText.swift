@@ -73,6 +73,7 @@ extension ShardEvent {
             revision.map { "saved the tokens of \($0)" } ?? "saved no tokens"
         case .peerLost(let store): "store \(store) is lost"
         case .peerUnreachable(let store): "store \(store) is not reached"
+        case .stopping: "stopping"
         case .levels(let levels):
             "levels: "
                 + (levels.store(below: .current).map { "store \($0) is outdated" } ?? "current")

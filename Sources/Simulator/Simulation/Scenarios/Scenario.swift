@@ -83,7 +83,7 @@ package struct Scenario {
             "clocks",
         ],
         "transactions": [
-            "transactions", "versions", "isolation", "idempotency", "open", "sharing",
+            "transactions", "versions", "isolation", "idempotency", "open", "sharing", "syncs",
         ],
         "commits": ["commits", "costs", "shortcuts", "names", "distributed", "async"],
         "regions": ["regions", "placement", "merges", "followers", "distance", "zones"],

@@ -27,6 +27,17 @@ extension Admission {
             || rules.latestReadsWaitForClaims && locks.hasAsyncClaim(on: key)
     }
 
+    /// Whether the state of all these keys is the same before and after the unapplied entries.
+    func areSettled(_ keys: [Key], on work: borrowing CoreWork) -> Bool {
+        for key in keys where isBeingWritten(key, on: work) {
+            let isLatched = work.latches.isWritten(work.latches.slot(ofVersioned: key))
+            if isLatched ? rules.keyReadsWaitForLatches : rules.keyReadsWaitForWideWrites {
+                return false
+            }
+        }
+        return true
+    }
+
     /// Describes something that is still held; nil if there is nothing.
     package var heldResource: String? {
         if !ranges.isIdle { return "a closed range" }

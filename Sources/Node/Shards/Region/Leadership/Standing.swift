@@ -76,6 +76,9 @@ package struct Standing: Sendable {
         return place != before
     }
 
+    /// Whether this replica leads, and needs no vote of another one.
+    var isOnlyVoter: Bool { leaseEnd == .distantFuture }
+
     /// Returns whether the gateways have not been told of this epoch yet.
     package mutating func notice(epoch: UInt64) -> Bool {
         defer { noticedEpoch = epoch }

@@ -79,6 +79,8 @@ package struct Proposals: Sendable {
         waitEnd = isDue && waitsForMore ? waitEnd ?? now + Limits.batchingWait : nil
     }
 
+    var hasUnappliedWrites: Bool { writesInFlight > 0 || !writes.isEmpty }
+
     /// The last entry, or the next one, that has more than records of the region itself.
     package var lastEntryWithWrites: UInt64 { writes.isEmpty ? lastProposedWrites : nextEntry }
 

@@ -111,6 +111,7 @@ extension Region {
             if let refusal {
                 refuseTimeWaiters(refusal, on: &shard)
             } else {
+                leadership?.time.entryTime = now.instant.since(entry.proposedAt)
                 timeRecorded(time, in: entry.number, at: now, on: &shard)
             }
         }

@@ -50,7 +50,9 @@ extension Region {
         let version =
             shard.requests[handle]?.granted ?? time.issueRead(recorded: recordedStart, at: now)
         if isOracle { keepReserve(at: now, on: shard) }
-        let entry = recordBound(for: version) ? proposals.nextEntry : proposals.lastEntryWithWrites
+        let entry =
+            recordBound(for: version)
+            ? proposals.nextEntry : lastEntry(affecting: commands, on: shard)
         let read = leadership?.versionReads.plan(
             commands, of: handle, at: version, after: entry, among: admission.locks)
         runWhenReady(read, at: now, on: &shard)

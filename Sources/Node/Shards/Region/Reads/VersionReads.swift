@@ -3,7 +3,8 @@
 /// A read of more than one versioned key sees all of them at one timestamp. It waits for:
 /// - the entries that the leader has ordered before. History that this prevents: (1) the leader
 ///   gives a transfer between `a` and `b` the timestamp 101, and its entry is in flight; (2) a read
-///   at 102 finds the old `a`; (3) the entry is applied, and the read finds the new `b`.
+///   at 102 finds the old `a`; (3) the entry is applied, and the read finds the new `b`. A read
+///   of a few keys waits only if one of them is being written (`Region+KeyReads`).
 /// - the locks that may write its keys at or below its version. History: (1) a transfer
 ///   commits at 101 in the part of `a`, (2) a read at 102 finds the new `a` and the old `b`.
 package import Base

@@ -7,8 +7,8 @@
 ///
 /// `take` moves a pending change into the next entry. It takes effect with `applied`.
 ///
-/// While other regions need timestamps, region 1 keeps a *reserve*: each record has a bound one
-/// lease ahead of the clock, so that no grant waits for an entry.
+/// While clients need timestamps, region 1 keeps a *reserve*: each record has a bound ahead of the
+/// clock (`ReserveTerms`), so that no grant, lock or read waits for an entry.
 package import Base
 package import Raft
 package import Replication
@@ -23,7 +23,11 @@ package struct RecordedTime: Sendable {
     package private(set) var isDue = false
     /// When the record was last put into an entry.
     private(set) var writtenAt: Instant
-    private var reserve: (length: Duration, until: Instant, renewAt: Instant)?
+    private var reserve: (terms: ReserveTerms, until: Instant, renewAt: Instant)?
+    /// Set when the node is about to end.
+    private var isStopping = false
+    /// How long the last entry with a record has taken.
+    var entryTime = Duration.zero
     /// The bound after a reserve was given back, until the entry that records this is applied.
     private var returned: (bound: WallTime, entry: UInt64)?
 
@@ -65,14 +69,12 @@ package struct RecordedTime: Sendable {
     /// flight will cause another turn.
     package func deadline(every pause: Duration, hasEntriesInFlight: Bool) -> Instant {
         if isDue { return hasEntriesInFlight ? .distantFuture : .origin }
-        return min(
-            isBehind ? writtenAt + pause : .distantFuture, reserve?.renewAt ?? .distantFuture)
+        let renewal = reserve.flatMap { $0.terms.hasOwnEntries ? $0.renewAt : nil }
+        return min(isBehind ? writtenAt + pause : .distantFuture, renewal ?? .distantFuture)
     }
 
     package mutating func recordWhenDue(every pause: Duration, at now: Instant) {
-        if let (_, until, renewAt) = reserve, renewAt <= now {
-            if now < until { isDue = true } else { reserve = nil }
-        }
+        if reserve?.terms.hasOwnEntries == true { renewReserveWhenDue(at: now) }
         guard !isDue, isBehind, writtenAt + pause <= now else { return }
         writtenAt = now
         isDue = true
@@ -87,10 +89,20 @@ package struct RecordedTime: Sendable {
     // MARK: The reserve
 
     /// A client has needed a timestamp.
-    package mutating func keepReserve(of length: Duration, at now: Instant) {
-        if reserve == nil { isDue = true }
-        reserve = (length, now + Limits.timestampDemandLasts, reserve?.renewAt ?? now)
+    package mutating func keepReserve(_ terms: ReserveTerms, at now: Instant) {
+        guard !isStopping else { return }
+        if reserve == nil, terms.hasOwnEntries { isDue = true }
+        reserve = (terms, now + Limits.timestampDemandLasts, reserve?.renewAt ?? now)
     }
+
+    /// Also called before each entry.
+    package mutating func renewReserveWhenDue(at now: Instant) {
+        guard let (_, until, renewAt) = reserve, renewAt <= now else { return }
+        if now < until { isDue = true } else { reserve = nil }
+    }
+
+    /// No further reserve begins.
+    mutating func noteStop() { isStopping = true }
 
     /// Gives back the reserve above that time, so that the next leader need not wait for its end.
     /// If the entry is lost, the log has a higher bound than necessary.
@@ -138,11 +150,10 @@ package struct RecordedTime: Sendable {
         // Reads take their version at the recorded time. With a lower bound, each would need an
         // entry.
         if next.bound.milliseconds > 0 { next.bound = next.start }
-        if let length = reserve?.length {
-            let end = now.wall.milliseconds + length.wholeNanoseconds / 1_000_000
+        if let terms = reserve?.terms {
+            let end = now.wall.milliseconds + terms.length.wholeNanoseconds / 1_000_000
             next.bound = max(next.bound, WallTime(milliseconds: end))
-            // More than half of the reserve is left for the round trip of its renewal.
-            reserve?.renewAt = now.instant + length * 5 / 12
+            reserve?.renewAt = now.instant + terms.period
         }
         return next
     }

@@ -5,17 +5,30 @@ internal import Replication
 internal import Transactions
 
 extension Region {
-    private var reserveLength: Duration {
+    private var leaseDuration: Duration {
         mutating get { replica?.raft.settings.leaseDuration ?? .zero }
     }
 
-    /// A client has needed a timestamp. An earlier program would take the bound for the present.
+    /// A client has needed a timestamp. With all versions in this region, only an unapplied commit
+    /// takes the last timestamp beyond the bound.
+    ///
+    /// An earlier program would take the bound for the present. Up to 0.5.0, a new leader waits for
+    /// a reserve only after a split.
     mutating func keepReserve(at now: Now, on shard: borrowing ShardState) {
-        guard !range.hasAllVersions, standing.hasFollowers, changes.transferTarget == nil,
-            !shard.levels.hasStore(below: .release6)
+        let isShared = !range.hasAllVersions
+        guard isOracle, isShared || proposals.hasUnappliedWrites, changes.transferTarget == nil,
+            !shard.levels.hasStore(below: isShared ? .release6 : .release8)
         else { return }
-        let length = reserveLength
-        leadership?.time.keepReserve(of: length, at: now.instant)
+        let entryTime = standing.isOnlyVoter ? leadership?.time.entryTime : nil
+        let terms = ReserveTerms(
+            lease: leaseDuration, entryTime: entryTime, servesOtherRegions: isShared)
+        leadership?.time.keepReserve(terms, at: now.instant)
+    }
+
+    /// The node ends as the leader, and its next start should not have to wait.
+    mutating func endReserve(at now: Now, on shard: inout ShardState) {
+        leadership?.time.noteStop()
+        returnReserve(at: now, on: &shard)
     }
 
     /// The target of a transfer campaigns only when it has the whole log, and so this record.
@@ -29,12 +42,13 @@ extension Region {
 
     /// Whether a new leader waits for its clock. History otherwise: (1) a client has a key that
     /// expires in 700 ms, (2) a new leader raises its clock to the bound, (3) another client takes
-    /// the key at once. An election outlasts the reserve, so this wait is rare.
+    /// the key at once. An election outlasts the reserve, so mostly the only voter waits, after a
+    /// crash.
     mutating func waitsForReserve(in record: TimeRecord, at now: Now) -> Bool {
-        guard isOracle, isSplit, record.bound > record.expired, rules.waitsForEndOfReserve else {
-            return false
-        }
-        let (length, term) = (reserveLength, term)
+        guard isOracle, record.bound > record.expired, rules.waitsForEndOfReserve,
+            status.hasFollowers || rules.onlyVoterWaitsForReserve
+        else { return false }
+        let (length, term) = (min(leaseDuration, record.bound.elapsed(since: record.expired)), term)
         return succession.waits(for: record.bound, atMost: length, in: term, at: now)
     }
 }

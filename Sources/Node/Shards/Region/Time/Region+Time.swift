@@ -90,6 +90,7 @@ extension Region {
 
     /// Adds the record to the next batch, if that needs it.
     mutating func takeTime(at now: Now) -> TimeRecord? {
+        leadership?.time.renewReserveWhenDue(at: now.instant)
         guard leadership?.time.isDue == true else { return nil }
         let term = term
         guard let record = leadership?.time.take(at: now, in: term) else { return nil }

@@ -23,6 +23,8 @@ struct OpenRequest {
     /// The two steps of a lock that is released early. Neither is a part of the history.
     var isProvisional = false
     var isUnlocking: Bool { isProvisional && !isLocking }
+    /// A key that the step compares, and expects to be missing.
+    var absentKey: Key?
     var waitSeconds: UInt64?
     var hasShortTimeout = false
     var idleSeconds: UInt64 = 10
@@ -36,13 +38,16 @@ struct OpenRequest {
     }
 
     /// `commit`, `begin for 2`, or `lock get a, b=1 nowait` with operations of `VersionedWords`.
-    /// A mode may follow `lock`.
+    /// A mode may follow `lock`, and `unless g` may precede it.
     init?(words: some Sequence<String>) {
         var rest = Array(words)[...]
         self.init(rest.first.flatMap(Kind.init) ?? .step)
         if kind != .step { rest.removeFirst() }
         if rest.first == "for", let seconds = rest.last.flatMap({ UInt64($0) }) {
             (idleSeconds, rest) = (seconds, [])
+        }
+        if rest.first == "unless", let key = rest.dropFirst().first {
+            (absentKey, rest) = (Key(utf8: key), rest.dropFirst(2))
         }
         if rest.first == "lock" { (isLocking, rest) = (true, rest.dropFirst()) }
         mode = LockMode.allCases.first { $0.name == rest.first }
@@ -56,7 +61,8 @@ struct OpenRequest {
     var shown: String {
         let work = operations.isEmpty ? nil : VersionedRequest(then: operations).shown
         let lock = isLocking ? "lock" : isUnlocking ? "unlock" : nil
-        return [kind == .step ? nil : kind.rawValue, lock, mode?.name, work]
+        let condition = absentKey.map { "unless \($0.shown)" }
+        return [kind == .step ? nil : kind.rawValue, condition, lock, mode?.name, work]
             .compactMap(\.self).joined(separator: " ")
     }
 
@@ -74,6 +80,15 @@ struct OpenRequest {
                 if let end = range.end { json.member("end", end.bytes) }
                 json.endObject()
             }
+            json.endArray()
+        }
+        if let absentKey {
+            json.name("compare")
+            json.beginArray()
+            json.beginObject()
+            json.member("key", absentKey.bytes)
+            json.member("exists", false)
+            json.endObject()
             json.endArray()
         }
         json.name("ops")

@@ -82,6 +82,7 @@ struct OpenSession {
             plan = []
             return (.complete, word)
         case "txn_ended" where end != nil || committingSince != nil: return (.incomplete, word)
+        case "precondition_failed" where request.absentKey != nil: return (.incomplete, word)
         case _ where Self.refusals.contains(word): return (.incomplete, word)
         default:
             let body = String(decoding: response.body, as: UTF8.self)

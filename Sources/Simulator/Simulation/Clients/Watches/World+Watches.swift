@@ -135,10 +135,11 @@ extension World {
         }
     }
 
-    /// The gateways end their streams, as they do after SIGTERM.
+    /// The gateways end their streams, and region 1 returns its reserve, as after SIGTERM.
     func beginStop(of node: SimNode) {
         note(node.id, .named("node"), "stops")
         for core in node.cores { arrives(node.place(core.index), .gateway(.stopping)) }
+        arrives(node.place(0), .shard(.stopping))
     }
 
     /// Sees every message to a node whose program has no watches.
