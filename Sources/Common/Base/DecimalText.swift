@@ -19,6 +19,38 @@ extension UInt64 {
         self = value
     }
 
+    /// Passes the digits, which are valid only during the call.
+    // Hot path: the version of every entry of a page.
+    package func withDecimal(_ body: (UnsafeRawBufferPointer) -> Void) {
+        let group: UInt64 = 100_000_000
+        let (high, middle) = (
+            (self / group / group).eightDigits, (self / group % group).eightDigits
+        )
+        let low = (self % group).eightDigits
+        var zeroBits = high.trailingZeroBitCount
+        if zeroBits == 64 { zeroBits &+= middle.trailingZeroBitCount }
+        // The last digit remains, also if it is a zero.
+        if zeroBits == 128 { zeroBits &+= (low | 1 << 56).trailingZeroBitCount }
+        let zeros: UInt64 = 0x3030_3030_3030_3030
+        let text = (
+            (high | zeros).littleEndian, (middle | zeros).littleEndian, (low | zeros).littleEndian
+        )
+        withUnsafeBytes(of: text) {
+            body(UnsafeRawBufferPointer(rebasing: $0[(zeroBits &>> 3)...]))
+        }
+    }
+
+    /// The digits of a number below 10^8, the first one in the lowest byte. Each step divides all
+    /// parts of the word at once, by a multiplication and a shift.
+    @inline(__always)
+    private var eightDigits: UInt64 {
+        let fours: UInt64 = (self / 10_000) | (self % 10_000) &<< 32
+        let hundreds: UInt64 = (fours &* 10_486) &>> 20 & 0x7F_0000_007F
+        let pairs: UInt64 = hundreds | (fours &- hundreds &* 100) &<< 16
+        let tens: UInt64 = (pairs &* 103) &>> 10 & 0x000F_000F_000F_000F
+        return tens | (pairs &- tens &* 10) &<< 8
+    }
+
     package var hex: String {
         let digits = String(self, radix: 16)
         return String(repeating: "0", count: 16 - digits.count) + digits
@@ -44,19 +76,7 @@ extension Bytes {
             append(UInt8(ascii: "0") + UInt8(value))
             return
         }
-        // Hot path: the version of every entry of a page. The longest number has 20 digits.
-        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
-            var (rest, start) = (value, digits.count)
-            // Two digits per division of 64 bits.
-            while rest > 0 {
-                let pair = UInt8(truncatingIfNeeded: rest % 100)
-                (start, rest) = (start &- 2, rest / 100)
-                digits[start] = UInt8(ascii: "0") &+ pair / 10
-                digits[start &+ 1] = UInt8(ascii: "0") &+ pair % 10
-            }
-            if digits[start] == UInt8(ascii: "0") { start += 1 }
-            append(contentsOf: UnsafeBufferPointer(rebasing: digits[start...]))
-        }
+        value.withDecimal { append(contentsOf: $0) }
     }
 
     package mutating func appendDecimal(_ value: Int) {

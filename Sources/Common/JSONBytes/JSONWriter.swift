@@ -38,9 +38,7 @@ package struct JSONWriter: Sendable {
     // Hot path: twice per entry of a page.
     package mutating func name(_ name: StaticString) {
         startValue()
-        appendQuoted(
-            UnsafeRawBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount),
-            isName: true)
+        append(name: UnsafeRawBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount))
         if isPretty { bytes.append(UInt8(ascii: " ")) }
         isAfterName = true
     }
@@ -130,11 +128,9 @@ package struct JSONWriter: Sendable {
 
     /// Writes a number as a string, because JavaScript rounds numbers above 2^53.
     package mutating func member(_ name: StaticString, quoted value: UInt64) {
-        self.name(name)
-        startValue()
-        bytes.append(UInt8(ascii: "\""))
-        bytes.appendDecimal(value)
-        bytes.append(UInt8(ascii: "\""))
+        value.withDecimal {
+            member(name, plain: $0, then: UnsafeRawBufferPointer(rebasing: $0[..<0]))
+        }
     }
 
     package mutating func member(_ name: StaticString, _ value: Bool) {
@@ -172,13 +168,7 @@ package struct JSONWriter: Sendable {
             base64(value)
             return
         }
-        self.name(name)
-        startValue()
-        if rest.isEmpty { return appendQuoted(value, isName: false) }
-        bytes.append(UInt8(ascii: "\""))
-        bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: value[..<plain]))
-        appendEscaped(rest)
-        bytes.append(UInt8(ascii: "\""))
+        member(name, plain: UnsafeRawBufferPointer(rebasing: value[..<plain]), then: rest)
     }
 
     package mutating func twin(
@@ -188,6 +178,47 @@ package struct JSONWriter: Sendable {
     }
 
     // MARK: Leaves
+
+    /// Writes a member whose string begins with text that needs no escapes. If the buffer has ample
+    /// room, the whole member needs one check of the capacity.
+    // Hot path: three times per entry of a page.
+    private mutating func member(
+        _ name: StaticString, plain: UnsafeRawBufferPointer, then rest: UnsafeRawBufferPointer
+    ) {
+        let (hasName, hasComma) = (!isPretty, needsComma)
+        if isPretty { self.name(name) }
+        (needsComma, isAfterName) = (true, false)
+        // A comma, a colon and four quotes.
+        let needed = name.utf8CodeUnitCount + plain.count + 6
+        var taken = 0
+        bytes.append(addingCapacity: max(needed, bytes.capacity - bytes.count)) {
+            $0.withUnsafeMutableBufferPointer { room, count in
+                guard let start = UnsafeMutableRawPointer(room.baseAddress) else { return }
+                var end = start
+                if hasName {
+                    if hasComma { end.put(",") }
+                    end.put("\"")
+                    end.put(
+                        UnsafeRawBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount)
+                    )
+                    end.put("\"")
+                    end.put(":")
+                }
+                end.put("\"")
+                end.put(plain)
+                if !rest.isEmpty {
+                    let free = UnsafeMutableRawBufferPointer(start: end, count: room.count - needed)
+                    let step = JSONEscapes.escape(rest, into: free)
+                    (taken, end) = (step.taken, end + step.written)
+                }
+                if taken == rest.count { end.put("\"") }
+                count = end - start
+            }
+        }
+        guard taken < rest.count else { return }
+        appendEscaped(UnsafeRawBufferPointer(rebasing: rest[taken...]))
+        bytes.append(UInt8(ascii: "\""))
+    }
 
     private mutating func begin(_ bracket: UInt8) {
         startValue()
@@ -224,9 +255,9 @@ package struct JSONWriter: Sendable {
                 start: text.utf8Start, count: text.utf8CodeUnitCount))
     }
 
-    /// Appends text that needs no escapes, with one check of the capacity. A name gets its colon.
+    /// Appends a name and its colon, with one check of the capacity.
     @inline(__always)
-    private mutating func appendQuoted(_ text: UnsafeRawBufferPointer, isName: Bool) {
+    private mutating func append(name text: UnsafeRawBufferPointer) {
         bytes.append(addingCapacity: text.count + 3) { room in
             room.append(UInt8(ascii: "\""))
             room.withUnsafeMutableBufferPointer { buffer, count in
@@ -235,7 +266,7 @@ package struct JSONWriter: Sendable {
                 count += text.count
             }
             room.append(UInt8(ascii: "\""))
-            if isName { room.append(UInt8(ascii: ":")) }
+            room.append(UInt8(ascii: ":"))
         }
     }
 
@@ -260,76 +291,17 @@ package struct JSONWriter: Sendable {
     }
 }
 
-/// The escapes of JSON strings (RFC 8259, section 7).
-enum JSONEscapes {
-    /// The length of the longest escape, `\u001f`.
-    static let longest = 6
-    /// `\"`, which is nearly every escape of a value that is JSON itself.
-    private static var escapedQuote: UInt16 { UInt16(0x225C).littleEndian }
-
-    /// Escapes as much of the text as the buffer has room for. It copies eight bytes at a time, and
-    /// keeps those before the first escape.
-    static func escape(_ text: UnsafeRawBufferPointer, into buffer: UnsafeMutableRawBufferPointer)
-        -> (taken: Int, written: Int)
-    {
-        guard let source = text.baseAddress, let target = buffer.baseAddress else { return (0, 0) }
-        // Each byte up to `end` fits with the longest escape, so the loop checks only one bound.
-        let end = min(text.count, buffer.count / longest)
-        var (taken, written) = (0, 0)
-        while taken < end {
-            while taken <= end &- 8 {
-                let word = source.loadUnaligned(fromByteOffset: taken, as: UInt64.self)
-                target.storeBytes(of: word, toByteOffset: written, as: UInt64.self)
-                let marks = TextScan.escapes(in: word.littleEndian)
-                guard marks == 0 else {
-                    let plain = marks.trailingZeroBitCount &>> 3
-                    (taken, written) = (taken &+ plain, written &+ plain)
-                    break
-                }
-                (taken, written) = (taken &+ 8, written &+ 8)
-            }
-            guard taken < end else { break }
-            let byte = source.load(fromByteOffset: taken, as: UInt8.self)
-            if byte == UInt8(ascii: "\"") {
-                target.storeBytes(of: escapedQuote, toByteOffset: written, as: UInt16.self)
-                (taken, written) = (taken &+ 1, written &+ 2)
-                continue
-            }
-            let letter = letter(of: byte)
-            target.storeBytes(
-                of: letter == 0 ? byte : UInt8(ascii: "\\"), toByteOffset: written, as: UInt8.self)
-            (taken, written) = (taken &+ 1, written &+ 1)
-            guard letter != 0 else { continue }
-            target.storeBytes(of: letter, toByteOffset: written, as: UInt8.self)
-            written += 1
-            guard letter == UInt8(ascii: "u") else { continue }
-            target.storeBytes(of: digits(of: byte), toByteOffset: written, as: UInt32.self)
-            written += 4
-        }
-        return (taken, written)
+extension UnsafeMutableRawPointer {
+    @inline(__always)
+    fileprivate mutating func put(_ character: Unicode.Scalar) {
+        storeBytes(of: UInt8(ascii: character), as: UInt8.self)
+        self += 1
     }
 
-    /// The character after the backslash, `u` for control characters without a short escape. 0
-    /// means that a byte needs no escape.
     @inline(__always)
-    static func letter(of byte: UInt8) -> UInt8 {
-        if byte >= 0x20 { return byte == 0x22 || byte == 0x5C ? byte : 0 }
-        return switch byte {
-        case 0x08: UInt8(ascii: "b")
-        case 0x09: UInt8(ascii: "t")
-        case 0x0A: UInt8(ascii: "n")
-        case 0x0C: UInt8(ascii: "f")
-        case 0x0D: UInt8(ascii: "r")
-        default: UInt8(ascii: "u")
-        }
-    }
-
-    /// The four digits of a control character, the first one in the lowest byte.
-    @inline(__always)
-    static func digits(of byte: UInt8) -> UInt32 {
-        let low = byte & 15
-        let last = low < 10 ? UInt8(ascii: "0") + low : UInt8(ascii: "a") + low - 10
-        let third = UInt8(ascii: "0") + byte >> 4
-        return (UInt32(last) << 24 | UInt32(third) << 16 | 0x3030).littleEndian
+    fileprivate mutating func put(_ text: UnsafeRawBufferPointer) {
+        guard let start = text.baseAddress else { return }
+        copyMemory(from: start, byteCount: text.count)
+        self += text.count
     }
 }

@@ -34,10 +34,15 @@ package struct VersionedPage: Hashable, Sendable {
         key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, version: Timestamp,
         expiresAt: WallTime?
     ) {
-        let start = arena.count
-        arena.append(contentsOf: key)
-        let middle = arena.count
-        arena.append(contentsOf: value)
+        let (start, middle) = (arena.count, arena.count + key.count)
+        arena.append(addingCapacity: key.count + value.count) {
+            $0.withUnsafeMutableBufferPointer { room, count in
+                let room = UnsafeMutableRawBufferPointer(room)
+                room.copyMemory(from: key)
+                UnsafeMutableRawBufferPointer(rebasing: room[key.count...]).copyMemory(from: value)
+                count = key.count + value.count
+            }
+        }
         entries.append(
             Entry(
                 key: start..<middle, value: middle..<arena.count, version: version,

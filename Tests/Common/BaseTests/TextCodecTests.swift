@@ -84,7 +84,10 @@ import Testing
 
 @Suite struct DecimalTextTests {
     @Test func roundTrip() {
-        for value in [0, 1, 9, 10, 99, 100, 12345, UInt64.max - 1, .max] {
+        // Each length, and each group of four digits in both halves of a word.
+        let powers = (0...19).map { UInt64("1" + String(repeating: "0", count: $0)) ?? 0 }
+        let groups = (0..<10_000 as Range<UInt64>).map { $0 * 1_0001_0001_0001 }
+        for value in powers + powers.map({ $0 - 1 }) + groups + [.max - 1, .max] {
             var text = Bytes()
             text.appendDecimal(value)
             #expect(text == Bytes(String(value).utf8))

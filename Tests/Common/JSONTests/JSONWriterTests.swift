@@ -118,6 +118,32 @@ import Testing
         }
     }
 
+    /// A member is written at once as far as the room allows, and the rest in steps.
+    @Test(arguments: [false, true]) func membersAreTheSameWithAnyRoom(pretty: Bool) {
+        let texts = [
+            "", "plain", #"{"a":"\n","é":[1,"\\"],"b":"xxxxxxxxxxxxxxxxxxxxx"}"# + "\n\u{1}",
+        ]
+        for text in texts + [String(repeating: "\u{1}", count: 40)] {
+            var expected = JSONWriter(pretty: pretty)
+            expected.beginObject()
+            for (name, value) in [("a", text), ("n", "120"), ("b", text)]
+                as [(StaticString, String)]
+            {
+                expected.member(name, value)
+            }
+            expected.endObject()
+            for room in 0..<600 {
+                var json = JSONWriter(pretty: pretty, reservingCapacity: room)
+                json.beginObject()
+                json.twin("a", "a_base64", Bytes(text.utf8))
+                json.member("n", quoted: 120)
+                json.twin("b", "b_base64", Bytes(text.utf8))
+                json.endObject()
+                #expect(json.bytes == expected.bytes)
+            }
+        }
+    }
+
     private func json(_ text: Bytes) -> Bytes {
         var writer = JSONWriter()
         writer.string(text)

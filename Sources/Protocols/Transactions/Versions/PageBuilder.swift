@@ -19,6 +19,9 @@ struct PageBuilder: Sendable {
     /// Doubling its memory would copy it again, and leave twice its size to the allocator.
     private static let entriesOfSample = 256
 
+    /// The room that a page gets with its first entry, instead of growing to it in several steps.
+    private static let firstRoom = (entryCount: 32, byteCount: 16 << 10)
+
     init(_ scan: Transaction.Scan, byteLimit: Int = Limits.bytesPerPage) {
         self.scan = scan
         self.byteLimit = min(byteLimit, scan.byteLimit ?? byteLimit)
@@ -45,6 +48,10 @@ struct PageBuilder: Sendable {
             page.append(key: key, value: value, version: entry.version, expiresAt: entry.expiresAt)
             if page.entries.count == min(Self.entriesOfSample, scan.limit / 8) {
                 page.reserve(entryCount: scan.limit, byteLimit: byteLimit)
+            } else if page.entries.count == 1, scan.limit > 1, byteCount < Self.firstRoom.byteCount
+            {
+                let entryCount = min(scan.limit, Self.firstRoom.entryCount)
+                page.reserve(entryCount: entryCount, byteLimit: Self.firstRoom.byteCount)
             }
             guard page.count >= scan.limit else { return .more }
         }
