@@ -65,7 +65,7 @@ public:
         if (!status.ok()) return status;
         cipher_->apply(offset, stored.data(), stored.size(), scratch);
         *result = Slice(scratch, stored.size());
-        return status;
+        return admit_block(*result);
     }
 
     IOStatus Prefetch(uint64_t offset, size_t count, const IOOptions &options,
@@ -200,8 +200,8 @@ private:
 
 class EncryptedFiles : public rocksdb::FileSystemWrapper {
 public:
-    explicit EncryptedFiles(std::vector<DataKey> keys)
-        : FileSystemWrapper(FileSystem::Default()), keys_(std::move(keys)) {}
+    EncryptedFiles(const std::shared_ptr<FileSystem> &below, std::vector<DataKey> keys)
+        : FileSystemWrapper(below), keys_(std::move(keys)) {}
 
     const char *Name() const override { return "martlet.encrypted"; }
 
@@ -302,8 +302,9 @@ private:
 
 } // namespace
 
-std::shared_ptr<rocksdb::FileSystem> make_encrypted_files(std::vector<DataKey> keys) {
-    return std::make_shared<EncryptedFiles>(std::move(keys));
+std::shared_ptr<rocksdb::FileSystem> make_encrypted_files(
+    std::shared_ptr<rocksdb::FileSystem> below, std::vector<DataKey> keys) {
+    return std::make_shared<EncryptedFiles>(below, std::move(keys));
 }
 
 } // namespace martlet

@@ -15,7 +15,7 @@ using rocksdb::IODebugContext, rocksdb::IOOptions, rocksdb::IOStatus, rocksdb::S
 
 class PlainFiles : public rocksdb::FileSystemWrapper {
 public:
-    PlainFiles() : FileSystemWrapper(FileSystem::Default()) {}
+    using FileSystemWrapper::FileSystemWrapper;
 
     const char *Name() const override { return "martlet.plain"; }
 
@@ -71,6 +71,8 @@ private:
 
 } // namespace
 
-std::shared_ptr<rocksdb::FileSystem> make_plain_files() { return std::make_shared<PlainFiles>(); }
+std::shared_ptr<rocksdb::FileSystem> make_plain_files(std::shared_ptr<rocksdb::FileSystem> below) {
+    return std::make_shared<PlainFiles>(below);
+}
 
 } // namespace martlet

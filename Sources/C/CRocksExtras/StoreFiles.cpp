@@ -12,6 +12,7 @@
 
 struct crocks_files {
     std::unique_ptr<rocksdb::Env> environment;
+    std::shared_ptr<martlet::KernelCache> cache;
 };
 
 struct crocks_reader {
@@ -33,11 +34,16 @@ crocks_files *crocks_files_create(const uint8_t *keys, size_t key_count) {
     std::vector<martlet::DataKey> ring;
     for (size_t i = 0; i < key_count; ++i) ring.emplace_back(keys + i * MARTLET_KEY_BYTES);
     bool is_plain = ring.empty();
-    auto below = martlet::make_patient_files(
-        is_plain ? martlet::make_plain_files() : martlet::make_encrypted_files(ring));
+    auto cache = std::make_shared<martlet::KernelCache>();
+    auto files = martlet::make_kernel_files(cache, is_plain);
+    files = martlet::make_patient_files(
+        is_plain ? martlet::make_plain_files(files) : martlet::make_encrypted_files(files, ring));
     // The info log would bypass the encryption, and compactions log keys.
-    return new crocks_files{rocksdb::NewCompositeEnv(martlet::make_guarded_files(below, is_plain))};
+    files = martlet::make_guarded_files(files, is_plain);
+    return new crocks_files{rocksdb::NewCompositeEnv(files), cache};
 }
+
+bool crocks_can_read_kernel_cache(crocks_files *files) { return files->cache->is_usable(); }
 
 void crocks_files_destroy(crocks_files *files) { delete files; }
 

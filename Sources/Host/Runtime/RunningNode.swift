@@ -258,7 +258,7 @@ package final class RunningNode: Sendable {
     ) -> RocksOptions {
         let machine = MachineResources.measured()
         var options = RocksOptions(for: machine, diskBytes: diskBytes)
-        if let cacheBytes { options.blockCacheBytes = cacheBytes }
+        if let cacheBytes { options.cacheBytes = cacheBytes }
         options.failpoints = failpoints
         if let clock { options.isGarbage = [.raw: clock.isGarbage(failpoints)] }
         return options

@@ -16,8 +16,8 @@ package enum ColumnFamily: String, CaseIterable, Hashable, Sendable {
 
 /// Where a read may look for its result.
 package enum ReadTier: Hashable, Sendable {
-    /// Only in memory, and for a short time; otherwise the result is `notCached`. For event loops,
-    /// which must not wait for the disk or for a scan over many deleted keys.
+    /// Only in memory, also the kernel's, and for a short time; otherwise the result is
+    /// `notCached`. For event loops, which must not wait for the disk or for many deleted keys.
     case cached
     /// In memory and on disk, for threads that may block.
     case disk
@@ -77,6 +77,11 @@ package enum ScanStep: Hashable, Sendable {
     case stop
 }
 
+/// Takes the eight bytes of a stored key that order its versions, and the record.
+package typealias VersionVisitor = (
+    _ order: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer
+) -> Void
+
 /// A consistent view of all earlier writes. Old data is kept while it exists, so it should be
 /// released soon.
 package protocol EngineView: AnyObject, Sendable {
@@ -105,11 +110,14 @@ package protocol EngineView: AnyObject, Sendable {
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) -> ScanOutcome
 
-    /// `scanGroup` for one of many reads. The view may keep an iterator for them.
-    func scanAnotherGroup(
-        from start: Key, tier: ReadTier,
-        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
-    ) throws(StorageError) -> ScanOutcome
+    /// Visits the first record of `scanGroup` for a versioned key, if there is one. The engine may
+    /// have it in a cache. Returns false if memory does not have it.
+    func showVersion(
+        from start: UnsafeRawBufferPointer, tier: ReadTier, _ visit: VersionVisitor
+    ) throws(StorageError) -> Bool
+
+    /// The same state for a read that may outlast this view, without the iterators that it keeps.
+    var detached: any EngineView { get }
 
     /// A forward scan of the raw family that may block, and adds no blocks to the cache.
     func scanOnce(
@@ -136,13 +144,7 @@ package protocol EngineView: AnyObject, Sendable {
 
 extension EngineView {
     package var deletedRuns: RunsOfView? { nil }
-
-    package func scanAnotherGroup(
-        from start: Key, tier: ReadTier,
-        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
-    ) throws(StorageError) -> ScanOutcome {
-        try scanGroup(from: start, tier: tier, visit)
-    }
+    package var detached: any EngineView { self }
 
     package func scanOnce(
         _ range: KeyRange,
@@ -178,6 +180,10 @@ package protocol KeyValueEngine: AnyObject, Sendable {
     ) throws(StorageError) -> Lookup
 
     func view() -> any EngineView
+
+    /// Changes when a write begins, and is nil during one. While it has the value from before a
+    /// view was taken, that view equals a new one.
+    var writeMark: UInt64? { get }
 
     /// Reads the newest state at each call, and is faster than a view. For reads of one key, and of
     /// data that cannot change meanwhile.

@@ -21,7 +21,8 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
         var times: Int
     }
 
-    private var live = MemoryImage()
+    private var live = MemoryImage() { didSet { changeCount += 1 } }
+    private var changeCount: UInt64 = 0
     private var durable = MemoryImage()
     /// Batches that a crash may lose, the oldest first.
     private var unsynced: [WriteBatch] = []
@@ -29,7 +30,7 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
     /// Set by the first write with a final error. All further writes are refused until the engine
     /// is reopened.
     private var refusal: StorageError?
-    private var coldness = Coldness()
+    private var coldness = Coldness() { didSet { changeCount += 1 } }
     private let runs: MemoryRuns?
 
     /// The number of successful writes with sync.
@@ -47,6 +48,8 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
     package func view() -> any EngineView {
         MemoryView(image: live, coldness: coldness, runs: runs?.ofNextView)
     }
+
+    package var writeMark: UInt64? { changeCount }
 
     package func write(_ batch: WriteBatch, sync: Bool) throws(StorageError) {
         if let refusal { throw refusal }

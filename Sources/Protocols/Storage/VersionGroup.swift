@@ -27,6 +27,22 @@ package enum VersionGroup {
         guard key.first == prefix, key.count > orderCount else { return key }
         return UnsafeRawBufferPointer(rebasing: key[..<(key.count - orderCount)])
     }
+
+    /// The last eight bytes of a stored key, or of a result of `EngineView.newest`.
+    package static func order(of stored: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+        UnsafeRawBufferPointer(rebasing: stored[(stored.count - orderCount)...])
+    }
+
+    /// A result of `EngineView.newest`.
+    package static func joined(
+        _ record: UnsafeRawBufferPointer, withOrderOf key: UnsafeRawBufferPointer
+    ) -> Bytes {
+        var bytes = Bytes()
+        bytes.reserveCapacity(record.count + orderCount)
+        bytes.append(contentsOf: record)
+        bytes.append(contentsOf: order(of: key))
+        return bytes
+    }
 }
 
 extension EngineView {
@@ -39,16 +55,22 @@ extension EngineView {
         return try scan(.raw, range, reverse: false, tier: tier, visit)
     }
 
+    package func showVersion(
+        from start: UnsafeRawBufferPointer, tier: ReadTier, _ visit: VersionVisitor
+    ) throws(StorageError) -> Bool {
+        let outcome = try scanGroup(from: Key(Bytes(start)), tier: tier) { key, record in
+            visit(VersionGroup.order(of: key), record)
+            return .stop
+        }
+        return outcome != .notCached
+    }
+
     /// Finds the newest version of the group by a scan.
     package func scanNewest(of group: Key, tier: ReadTier) throws(StorageError) -> Lookup {
         var found: Bytes?
         let start = VersionGroup.firstKey(of: group)
         let outcome = try scanGroup(from: start, tier: tier) { key, record in
-            var bytes = Bytes()
-            bytes.reserveCapacity(record.count + VersionGroup.orderCount)
-            bytes.append(contentsOf: record)
-            bytes.append(contentsOf: key.suffix(VersionGroup.orderCount))
-            found = bytes
+            found = VersionGroup.joined(record, withOrderOf: key)
             return .stop
         }
         if let found { return .found(found) }
@@ -62,4 +84,5 @@ extension EngineView {
 
 extension KeyValueEngine {
     package var latest: any EngineView { view() }
+    package var writeMark: UInt64? { nil }
 }

@@ -61,6 +61,22 @@ package struct Comparison {
                 + "expected \(brief(expected))")
     }
 
+    package func checkVersion(from start: Bytes, _ tier: ReadTier) throws {
+        let group = start.dropLast(VersionGroup.orderCount)
+        let end = Bytes(group.dropLast() + [(group.last ?? 0) + 1])
+        let expected = model.entries(.raw, from: start, to: end).first
+        var seen: Model.Entry?
+        let isKnown = try start.withUnsafeBytes { start in
+            try view.showVersion(from: start, tier: tier) { order, record in
+                seen = Model.Entry(key: Bytes(group) + order, value: Bytes(record))
+            }
+        }
+        if isKnown ? seen == expected : seen == nil && tier == .cached { return }
+        throw EngineMismatch(
+            "\(context): showVersion(\(start), \(tier)) gave \(seen?.key ?? []), "
+                + "expected \(expected?.key ?? [])")
+    }
+
     package func checkScan(
         _ family: ColumnFamily, from start: Bytes, to end: Bytes?, reverse: Bool, stopAfter: Int?,
         _ tier: ReadTier

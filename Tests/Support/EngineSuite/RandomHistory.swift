@@ -50,6 +50,7 @@ struct RandomHistory {
         let group = makeGroup()
         try comparison.checkNewest(of: group, tier)
         try Comparison(model, subject.engine.latest, "newest").checkNewest(of: group, tier)
+        try comparison.checkVersion(from: makeVersion(), tier)
         try comparison.checkScan(
             makeFamily(), from: makeKey(), to: generator.chance(1, in: 4) ? nil : makeKey(),
             reverse: generator.chance(1, in: 2),

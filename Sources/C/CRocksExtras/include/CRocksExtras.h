@@ -69,6 +69,26 @@ void crocks_files_destroy(crocks_files *files);
 /// nothing if the C++ object is not at the expected place.
 bool crocks_use_files(rocksdb_options_t *options, crocks_files *files);
 
+/// What the files do for the calling thread (KernelCache.cpp).
+typedef enum {
+    /// The thread is not in a read of a client. It may wait.
+    CROCKS_NO_READ,
+    CROCKS_MAY_WAIT,
+    /// A file reports "incomplete" for all but small blocks in the kernel's cache.
+    CROCKS_AT_ONCE,
+    /// A file has reported that, and so do all others.
+    CROCKS_REFUSED,
+} crocks_read_mode;
+
+/// Begins or ends a read, and returns the mode to which its end has to return.
+crocks_read_mode crocks_exchange_read_mode(crocks_read_mode mode);
+
+/// Sets the unpacked bytes that the calling thread may still read with CROCKS_AT_ONCE.
+void crocks_allow_kernel_reads(size_t byte_count);
+
+/// If not, a read that must not wait has to keep to the block cache.
+bool crocks_can_read_kernel_cache(crocks_files *files);
+
 /// Reads the contents of a file in order, as RocksDB would see them.
 typedef struct crocks_reader crocks_reader;
 

@@ -73,7 +73,7 @@ final class SortedChanges {
         // This gives three memtables of 16 MiB. Each block is read once, so it needs little cache.
         let share = MachineResources(memoryBytes: 2 << 30, cores: 2, fileDescriptors: 512)
         var options = RocksOptions(for: share, diskBytes: .max)
-        options.blockCacheBytes = 8 << 20
+        options.cacheBytes = 8 << 20
         options.dataKeys = isEncrypted ? KeyRing(.random()) : nil
         self.folder = folder
         do {

@@ -18,6 +18,8 @@ final class RocksFiles {
 
     deinit { crocks_files_destroy(pointer) }
 
+    var canReadKernelCache: Bool { crocks_can_read_kernel_cache(pointer) }
+
     func attach(to options: OpaquePointer) {
         guard crocks_use_files(options, pointer) else {
             fatalError("RocksDB's options are not where this program expects them")

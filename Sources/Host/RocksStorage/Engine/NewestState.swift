@@ -15,11 +15,12 @@ final class NewestState: EngineView {
     func get(
         _ family: ColumnFamily, _ key: Key, tier: ReadTier
     ) throws(StorageError) -> Lookup {
-        let readOptions = tier == .cached ? database.cachedRead : database.diskRead
-        guard family == .raw else { return try database.get(family, key.bytes, tier, readOptions) }
-        return try records.record(of: key.bytes) { () throws(StorageError) in
-            try database.get(family, key.bytes, tier, readOptions)
+        func search() throws(StorageError) -> Lookup {
+            try database.reading(tier) { depth throws(StorageError) in
+                try database.get(family, key.bytes, tier, database.pointReads[depth])
+            }
         }
+        return try family == .raw ? records.record(of: key.bytes, orElse: search) : search()
     }
 
     func newest(of group: Key, tier: ReadTier) throws(StorageError) -> Lookup {
@@ -32,8 +33,9 @@ final class NewestState: EngineView {
         from start: Key, tier: ReadTier,
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) -> ScanOutcome {
-        let options = tier == .cached ? database.cachedGroupRead : database.diskGroupRead
-        return try database.scanGroup(from: start, tier, options, visit)
+        try database.reading(tier) { depth throws(StorageError) in
+            try database.scanGroup(from: start, depth, visit)
+        }
     }
 
     /// Uses one iterator, which shows one consistent state.
@@ -42,12 +44,10 @@ final class NewestState: EngineView {
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) -> ScanOutcome {
         guard !range.isEmpty else { return .complete }
-        let options = makeReadOptions(tier)
-        defer { rocksdb_readoptions_destroy(options) }
-        let budget = tier == .disk ? ScanBudget.unlimited : .inline
-        switch try database.scan(family, range, reverse, options, budget, visit) {
-        case .ended(let outcome): return outcome
-        case .spent: fatalError("a scan without a limit of bytes ends by itself")
+        return try database.reading(tier) { depth throws(StorageError) in
+            let options = makeReadOptions(depth)
+            defer { rocksdb_readoptions_destroy(options) }
+            return try database.scan(family, range, reverse, options, depth.budget, visit).outcome
         }
     }
 }

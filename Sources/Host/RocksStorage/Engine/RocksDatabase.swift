@@ -20,11 +20,8 @@ final class RocksDatabase: @unchecked Sendable {
     /// database for this family.
     let marks: OpaquePointer
     /// Read options for the newest state.
-    let cachedRead: OpaquePointer
-    let diskRead: OpaquePointer
-    /// The same for scans of one group of versions.
-    let cachedGroupRead: OpaquePointer
-    let diskGroupRead: OpaquePointer
+    let pointReads = SharedReadOptions(ofOneGroup: false)
+    let groupReads = SharedReadOptions(ofOneGroup: true)
     /// Keeps the directory locked while files are open.
     private let lease: any Sendable
     private let isAbandoned = Mutex(false)
@@ -68,10 +65,6 @@ final class RocksDatabase: @unchecked Sendable {
         self.raw = raw
         self.meta = meta
         self.marks = marks
-        cachedRead = makeReadOptions(.cached)
-        diskRead = makeReadOptions(.disk)
-        cachedGroupRead = makeReadOptions(.cached, ofOneGroup: true)
-        diskGroupRead = makeReadOptions(.disk, ofOneGroup: true)
         self.lease = lease
     }
 
@@ -91,9 +84,6 @@ final class RocksDatabase: @unchecked Sendable {
     var hasFailed: Bool { isAbandoned.withLock { $0 } }
 
     deinit {
-        for options in [cachedRead, diskRead, cachedGroupRead, diskGroupRead] {
-            rocksdb_readoptions_destroy(options)
-        }
         crocks_sink_tables(pointer, raw, false)
         for family in families { rocksdb_column_family_handle_destroy(family) }
         rocksdb_close(pointer)
@@ -140,28 +130,55 @@ final class RocksDatabase: @unchecked Sendable {
     }
 }
 
+/// A set of read options for each depth, which all threads share.
+struct SharedReadOptions: ~Copyable {
+    private let blockCache: OpaquePointer
+    private let kernelCache: OpaquePointer
+    private let disk: OpaquePointer
+
+    init(ofOneGroup: Bool) {
+        blockCache = makeReadOptions(.blockCache, ofOneGroup: ofOneGroup)
+        kernelCache = makeReadOptions(.kernelCache, ofOneGroup: ofOneGroup)
+        disk = makeReadOptions(.disk, ofOneGroup: ofOneGroup)
+    }
+
+    deinit {
+        for options in [blockCache, kernelCache, disk] { rocksdb_readoptions_destroy(options) }
+    }
+
+    subscript(depth: ReadDepth) -> OpaquePointer {
+        switch depth {
+        case .blockCache: blockCache
+        case .kernelCache: kernelCache
+        case .disk: disk
+        }
+    }
+}
+
 /// - Parameter ofOneGroup: an iterator ends with the `VersionGroup` at which it begins, and leaves
 ///   out the tables and memtables whose filters lack that group.
 func makeReadOptions(
-    _ tier: ReadTier, snapshot: OpaquePointer? = nil, ofOneGroup: Bool = false
+    _ depth: ReadDepth, snapshot: OpaquePointer? = nil, ofOneGroup: Bool = false
 ) -> OpaquePointer {
     guard let made = rocksdb_readoptions_create() else { fatalError("out of memory") }
+    // This makes RocksDB 7.8 check the status of every file. There are no range deletions (see
+    // `RangeDeletion`). Without this option iterators skip a file whose first block cannot be read
+    // or is not cached, as if it were empty (facebook/rocksdb#11782 and #11786, fixed in 8.5.2).
+    rocksdb_readoptions_set_ignore_range_deletions(made, 1)
     if ofOneGroup {
         rocksdb_readoptions_set_prefix_same_as_start(made, 1)
-        // See `iterate`.
-        rocksdb_readoptions_set_ignore_range_deletions(made, 1)
     } else {
         // By default every iterator would leave them out, also for the keys after that group.
         rocksdb_readoptions_set_total_order_seek(made, 1)
     }
-    switch tier {
-    case .cached:
+    if depth == .blockCache {
         rocksdb_readoptions_set_read_tier(made, Int32(1))  // kBlockCacheTier
+    }
+    if depth != .disk {
         // A limit for each step of an iterator. Above it RocksDB reports "incomplete", as for a
         // block that is not cached.
         rocksdb_readoptions_set_max_skippable_internal_keys(
             made, UInt64(Limits.keysSkippedInline))
-    case .disk: break
     }
     if let snapshot { rocksdb_readoptions_set_snapshot(made, snapshot) }
     return made

@@ -89,8 +89,10 @@ package final class RocksEngine: KeyValueEngine, @unchecked Sendable {
     package var latest: any EngineView { newestState }
 
     package func view() -> any EngineView {
-        RocksView(database, options.failpoints, runs: runs.ofNextView)
+        RocksView(RocksSnapshot(database, records, options.failpoints, runs: runs.ofNextView))
     }
+
+    package var writeMark: UInt64? { records.restingState }
 
     package func write(_ batch: WriteBatch, sync: Bool) throws(StorageError) {
         try writer.withLock { writer throws(StorageError) in

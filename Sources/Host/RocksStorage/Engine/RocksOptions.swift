@@ -11,10 +11,12 @@ package import Sealing
 package import Storage
 
 package struct RocksOptions: Sendable {
-    /// Size of the cache for data, index and filter blocks, uncompressed.
-    package var blockCacheBytes: Int
+    /// Size of both caches together.
+    package var cacheBytes: Int
     /// Size of the cache for small records that were read recently (`RecordCache`).
-    package var recordCacheBytes: Int { blockCacheBytes / 64 }
+    package var recordCacheBytes: Int { cacheBytes / 8 }
+    /// Size of the cache for data, index and filter blocks, uncompressed.
+    package var blockCacheBytes: Int { cacheBytes - recordCacheBytes }
     /// Size of a table that a compaction writes.
     package var tableBytes: Int
     /// Size of a memtable of a family, which is flushed when it is full. All families are flushed
@@ -72,7 +74,7 @@ package struct RocksOptions: Sendable {
         readaheadBytes = memoryBytes < 2 << 30 ? 0 : 1 << 20
         // A quarter of the memory. Another quarter is for connections, requests and memtables, and
         // the rest for the page cache, which contains the compressed blocks.
-        blockCacheBytes = max(8 << 20, memoryBytes / 4)
+        cacheBytes = max(8 << 20, memoryBytes / 4)
         // 64 MiB is RocksDB's default. Compactions are multiples of this size and have to fit many
         // times on a small disk. From 16 GiB on, only the memory limits it.
         let diskBytes = Int(clamping: diskBytes)
@@ -125,7 +127,7 @@ package struct RocksOptions: Sendable {
     /// Maximum resident memory of this database. `storeMemoryBound` includes the log.
     package var memoryBound: Int {
         let memtables = memtableBytes * memtablesMax * ColumnFamily.allCases.count
-        return blockCacheBytes + recordCacheBytes + memtables
+        return cacheBytes + memtables
             + openFilesMax * Self.bytesPerOpenFile + backgroundJobs * Self.bytesPerJob
     }
 }

@@ -7,6 +7,12 @@ enum ScanEnd {
     case ended(ScanOutcome)
     /// The byte budget is used up; contains the last visited key.
     case spent(Key)
+
+    /// For a scan without a limit of bytes.
+    var outcome: ScanOutcome {
+        guard case .ended(let outcome) = self else { fatalError("only a limit of bytes is spent") }
+        return outcome
+    }
 }
 
 /// The limits of a pass.
@@ -32,53 +38,18 @@ extension RocksDatabase {
         try iterate(pointer, handle(of: family), range, reverse, options, budget, visit)
     }
 
-    /// - Parameter options: those for one group, which need no bounds and can thus be shared.
+    /// Reads the newest state.
     // Hot path: every read of a versioned key that the `RecordCache` does not have.
     func scanGroup(
-        from start: Key, _ tier: ReadTier, _ options: OpaquePointer,
+        from start: Key, _ depth: ReadDepth,
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) -> ScanOutcome {
-        guard let iterator = rocksdb_create_iterator_cf(pointer, options, handle(of: .raw)) else {
-            fatalError("out of memory")
-        }
+        guard
+            let iterator = rocksdb_create_iterator_cf(pointer, groupReads[depth], handle(of: .raw))
+        else { fatalError("out of memory") }
         defer { rocksdb_iter_destroy(iterator) }
         withCChars(start.bytes) { start, count in rocksdb_iter_seek(iterator, start, count) }
-        switch try walk(iterator, reverse: false, tier == .disk ? .unlimited : .inline, visit) {
-        case .ended(let outcome): return outcome
-        case .spent: fatalError("a scan without a limit of bytes ends by itself")
-        }
-    }
-}
-
-/// Reads one group after another, because creating an iterator costs half as much as its seek.
-// @unchecked Sendable: a thread takes it out of its view before it reads.
-final class GroupIterator: @unchecked Sendable {
-    private let options: OpaquePointer
-    private let iterator: OpaquePointer
-
-    init(_ database: RocksDatabase, snapshot: OpaquePointer) {
-        options = makeReadOptions(.disk, snapshot: snapshot, ofOneGroup: true)
-        let family = database.handle(of: .raw)
-        guard let made = rocksdb_create_iterator_cf(database.pointer, options, family) else {
-            fatalError("out of memory")
-        }
-        iterator = made
-    }
-
-    deinit {
-        rocksdb_iter_destroy(iterator)
-        rocksdb_readoptions_destroy(options)
-    }
-
-    func scan(
-        from start: Key,
-        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
-    ) throws(StorageError) -> ScanOutcome {
-        withCChars(start.bytes) { start, count in rocksdb_iter_seek(iterator, start, count) }
-        switch try walk(iterator, reverse: false, .unlimited, visit) {
-        case .ended(let outcome): return outcome
-        case .spent: fatalError("a scan without a limit of bytes ends by itself")
-        }
+        return try walk(iterator, reverse: false, depth.budget, visit).outcome
     }
 }
 
@@ -90,10 +61,6 @@ func iterate(
     // RocksDB uses these pointers while the iterator exists.
     let lower = CBytes(range.start.bytes)
     let upper = CBytes(range.end?.bytes ?? [])
-    // This makes RocksDB 7.8 check the status of every file. There are no range deletions (see
-    // `RangeDeletion`). Without this option iterators skip a file whose first block cannot be read
-    // or is not cached, as if it were empty (facebook/rocksdb#11782 and #11786, fixed in 8.5.2).
-    rocksdb_readoptions_set_ignore_range_deletions(options, 1)
     rocksdb_readoptions_set_iterate_lower_bound(options, lower.pointer, lower.count)
     rocksdb_readoptions_set_iterate_upper_bound(
         options, range.end == nil ? nil : upper.pointer, upper.count)
@@ -111,7 +78,7 @@ func iterate(
 }
 
 // Hot path: every entry of every scan.
-private func walk(
+func walk(
     _ iterator: OpaquePointer, reverse: Bool, _ budget: ScanBudget,
     _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
 ) throws(StorageError) -> ScanEnd {

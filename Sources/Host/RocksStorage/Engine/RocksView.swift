@@ -1,4 +1,8 @@
 /// A consistent view: a RocksDB snapshot and reads of it.
+///
+/// Point reads ask the `RecordCache` first. The view keeps the iterators of groups, and those of
+/// the short scans of an event loop. An iterator pins memtables and tables, so other scans keep
+/// none: their view may last as long as the transfer of a region.
 internal import Base
 private import CRocksDB
 internal import Failpoints
@@ -6,52 +10,138 @@ internal import Injection
 internal import Storage
 private import Synchronization
 
-// @unchecked Sendable: the pointers never change after init, and RocksDB reads through one snapshot
-// and one set of read options from any number of threads.
-final class RocksView: EngineView, @unchecked Sendable {
-    private let database: RocksDatabase
-    private let snapshot: OpaquePointer
-    private let cachedRead: OpaquePointer
-    private let diskRead: OpaquePointer
+// @unchecked Sendable: the pointer never changes after init, and RocksDB reads through one snapshot
+// from any number of threads.
+final class RocksSnapshot: @unchecked Sendable {
+    let database: RocksDatabase
+    let pointer: OpaquePointer
+    fileprivate let records: RecordCache
+    /// The snapshot has all writes up to this state of `records`, and perhaps later ones.
+    fileprivate let state: UInt64
+    fileprivate let runs: RunsOfView
     private let failpoints: FailpointRegistry
-    private let spare = Mutex<GroupIterator?>(nil)
-    let deletedRuns: RunsOfView?
 
-    init(_ database: RocksDatabase, _ failpoints: FailpointRegistry, runs: RunsOfView) {
-        deletedRuns = runs
-        self.database = database
-        self.failpoints = failpoints
+    init(
+        _ database: RocksDatabase, _ records: RecordCache, _ failpoints: FailpointRegistry,
+        runs: RunsOfView
+    ) {
+        (self.database, self.records, self.failpoints, self.runs) = (
+            database, records, failpoints, runs
+        )
+        state = records.settledState
         failpoints.reached(.viewOpen)
-        guard let snapshot = rocksdb_create_snapshot(database.pointer) else {
+        guard let pointer = rocksdb_create_snapshot(database.pointer) else {
             fatalError("a database without in-place updates gives snapshots")
         }
-        self.snapshot = snapshot
-        cachedRead = makeReadOptions(.cached, snapshot: snapshot)
-        diskRead = makeReadOptions(.disk, snapshot: snapshot)
+        self.pointer = pointer
     }
 
     deinit {
         failpoints.reached(.viewClose)
-        // An iterator must not outlive its database.
-        spare.withLock { $0 = nil }
-        rocksdb_readoptions_destroy(cachedRead)
-        rocksdb_readoptions_destroy(diskRead)
-        rocksdb_release_snapshot(database.pointer, snapshot)
+        rocksdb_release_snapshot(database.pointer, pointer)
     }
+}
+
+final class RocksView: EngineView {
+    /// Enough for a scan whose visitor scans and reads groups, and one more.
+    private static let sparesMax = 4
+
+    private let snapshot: RocksSnapshot
+    /// The iterators that no read uses at present.
+    private let spares = Mutex<[KeptIterator]>([])
+
+    init(_ snapshot: RocksSnapshot) { self.snapshot = snapshot }
+
+    var deletedRuns: RunsOfView? { snapshot.runs }
+    var detached: any EngineView { RocksView(snapshot) }
+    private var database: RocksDatabase { snapshot.database }
+
+    // MARK: Point reads
 
     func get(
         _ family: ColumnFamily, _ key: Key, tier: ReadTier
     ) throws(StorageError) -> Lookup {
-        try database.get(family, key.bytes, tier, tier == .cached ? cachedRead : diskRead)
+        func search() throws(StorageError) -> Lookup {
+            try withOptions(tier) { options throws(StorageError) in
+                try database.get(family, key.bytes, tier, options)
+            }
+        }
+        guard family == .raw else { return try search() }
+        return try snapshot.records.record(of: key.bytes, inView: snapshot.state, orElse: search)
     }
+
+    func newest(of group: Key, tier: ReadTier) throws(StorageError) -> Lookup {
+        try snapshot.records.record(of: group.bytes, isGroup: true, inView: snapshot.state) {
+            () throws(StorageError) in try scanNewest(of: group, tier: tier)
+        }
+    }
+
+    /// Most reads want the newest version of the view, and only that one is cached.
+    // Hot path: every row that a query finds through an index.
+    func showVersion(
+        from start: UnsafeRawBufferPointer, tier: ReadTier, _ visit: VersionVisitor
+    ) throws(StorageError) -> Bool {
+        let group = VersionGroup.shared(by: start)
+        var isShown = false
+        func offer(_ order: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer) {
+            isShown = compareBytes(order, VersionGroup.order(of: start)) >= 0
+            if isShown { visit(order, record) }
+        }
+        switch snapshot.records.known(group, isGroup: true, in: snapshot.state) {
+        case .found(let newest)?:
+            newest.withUnsafeBytes { newest in
+                let record = newest.dropLast(VersionGroup.orderCount)
+                offer(VersionGroup.order(of: newest), UnsafeRawBufferPointer(rebasing: record))
+            }
+        case .missing?: return true
+        case .notCached?, nil:
+            let outcome = try cacheNewest(of: Key(Bytes(group)), tier: tier, offer)
+            guard outcome == .stopped else { return outcome == .complete }
+        }
+        if isShown { return true }
+        let outcome = try scanGroup(from: start, tier: tier) { key, record in
+            visit(VersionGroup.order(of: key), record)
+            return .stop
+        }
+        return outcome != .notCached
+    }
+
+    private func cacheNewest(
+        of group: Key, tier: ReadTier, _ visit: VersionVisitor
+    ) throws(StorageError) -> ScanOutcome {
+        let (records, state) = (snapshot.records, snapshot.state)
+        let outcome = try scanGroup(from: VersionGroup.firstKey(of: group), tier: tier) {
+            key, record in
+            if key.count + record.count <= RecordCache.entryBytesMax {
+                let newest = VersionGroup.joined(record, withOrderOf: key)
+                records.keep(newest, of: group.bytes, isGroup: true, in: state)
+            }
+            visit(VersionGroup.order(of: key), record)
+            return .stop
+        }
+        if outcome == .complete { records.keep(nil, of: group.bytes, isGroup: true, in: state) }
+        return outcome
+    }
+
+    // MARK: Scans
 
     func scanGroup(
         from start: Key, tier: ReadTier,
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) -> ScanOutcome {
-        let options = makeReadOptions(tier, snapshot: snapshot, ofOneGroup: true)
-        defer { rocksdb_readoptions_destroy(options) }
-        return try database.scanGroup(from: start, tier, options, visit)
+        let result = start.bytes.withUnsafeBytes { start in
+            Result { () throws(StorageError) in try scanGroup(from: start, tier: tier, visit) }
+        }
+        return try result.get()
+    }
+
+    private func scanGroup(
+        from start: UnsafeRawBufferPointer, tier: ReadTier,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) -> ScanOutcome {
+        try withIterator(tier, ofGroups: true) { iterator throws(StorageError) in
+            try iterator.scanGroup(from: start, visit)
+        }
     }
 
     func scan(
@@ -59,24 +149,10 @@ final class RocksView: EngineView, @unchecked Sendable {
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) -> ScanOutcome {
         guard !range.isEmpty else { return .complete }
-        let options = makeReadOptions(.disk, snapshot: snapshot)
-        defer { rocksdb_readoptions_destroy(options) }
-        rocksdb_readoptions_set_max_skippable_internal_keys(options, UInt64(deletionsMax ?? 0))
-        switch try database.scan(.raw, range, reverse, options, .unlimited, visit) {
-        case .ended(let outcome): return outcome
-        case .spent: fatalError("an unlimited budget cannot be spent")
+        return try withOptions(.disk) { options throws(StorageError) in
+            rocksdb_readoptions_set_max_skippable_internal_keys(options, UInt64(deletionsMax ?? 0))
+            return try database.scan(.raw, range, reverse, options, .unlimited, visit).outcome
         }
-    }
-
-    func scanAnotherGroup(
-        from start: Key, tier: ReadTier,
-        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
-    ) throws(StorageError) -> ScanOutcome {
-        guard tier == .disk else { return try scanGroup(from: start, tier: tier, visit) }
-        let iterator = spare.withLock { $0.take() } ?? GroupIterator(database, snapshot: snapshot)
-        let outcome = try iterator.scan(from: start, visit)
-        spare.withLock { $0 = iterator }
-        return outcome
     }
 
     func scanOnce(
@@ -84,14 +160,16 @@ final class RocksView: EngineView, @unchecked Sendable {
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) {
         guard !range.isEmpty else { return }
-        let options = makeReadOptions(.disk, snapshot: snapshot)
-        defer { rocksdb_readoptions_destroy(options) }
-        rocksdb_readoptions_set_fill_cache(options, 0)
-        _ = try database.scan(.raw, range, false, options, .unlimited, visit)
+        try withOptions(.disk) { options throws(StorageError) in
+            rocksdb_readoptions_set_fill_cache(options, 0)
+            _ = try database.scan(.raw, range, false, options, .unlimited, visit)
+        }
     }
 
     func tableBytes(of range: KeyRange) throws(StorageError) -> UInt64 {
-        try approximateSize(database.pointer, database.handle(of: .raw), range)
+        try database.reading(.disk) { _ throws(StorageError) in
+            try approximateSize(database.pointer, database.handle(of: .raw), range)
+        }
     }
 
     func scanUnflushed(
@@ -106,22 +184,49 @@ final class RocksView: EngineView, @unchecked Sendable {
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) -> ScanOutcome {
         guard !range.isEmpty else { return .complete }
-        let options = makeReadOptions(tier, snapshot: snapshot)
-        defer { rocksdb_readoptions_destroy(options) }
-        let budget = tier == .disk ? ScanBudget.caching : .inline
-        let last: Key
-        switch try database.scan(family, range, reverse, options, budget, visit) {
-        case .ended(let outcome): return outcome
-        case .spent(let key): last = key
+        if tier == .cached, family == .raw, let end = range.end {
+            return try withIterator(tier, ofGroups: false) { iterator throws(StorageError) in
+                try iterator.scan(from: range.start, to: end, reverse: reverse, visit)
+            }
         }
-        var rest = range
-        if reverse { rest.end = last } else { rest.start = last.successor }
-        guard !rest.isEmpty else { return .complete }
-        rocksdb_readoptions_set_fill_cache(options, 0)
-        rocksdb_readoptions_set_readahead_size(options, database.tuning.readaheadBytes)
-        switch try database.scan(family, rest, reverse, options, .unlimited, visit) {
-        case .ended(let outcome): return outcome
-        case .spent: fatalError("an unlimited budget cannot be spent")
+        return try withOptions(tier) { options throws(StorageError) in
+            let budget = tier == .disk ? ScanBudget.caching : .inline
+            let end = try database.scan(family, range, reverse, options, budget, visit)
+            guard case .spent(let last) = end else { return end.outcome }
+            var rest = range
+            if reverse { rest.end = last } else { rest.start = last.successor }
+            guard !rest.isEmpty else { return .complete }
+            rocksdb_readoptions_set_fill_cache(options, 0)
+            rocksdb_readoptions_set_readahead_size(options, database.tuning.readaheadBytes)
+            return try database.scan(family, rest, reverse, options, .unlimited, visit).outcome
+        }
+    }
+
+    private func withOptions<Result>(
+        _ tier: ReadTier, _ read: (OpaquePointer) throws(StorageError) -> Result
+    ) throws(StorageError) -> Result {
+        try database.reading(tier) { depth throws(StorageError) in
+            let options = makeReadOptions(depth, snapshot: snapshot.pointer)
+            defer { rocksdb_readoptions_destroy(options) }
+            return try read(options)
+        }
+    }
+
+    /// An iterator that has failed is not kept, because it would remember the block or the table
+    /// that it could not read.
+    private func withIterator(
+        _ tier: ReadTier, ofGroups: Bool, _ read: (KeptIterator) throws(StorageError) -> ScanOutcome
+    ) throws(StorageError) -> ScanOutcome {
+        try database.reading(tier) { depth throws(StorageError) in
+            let kind = KeptIterator.Kind(depth: depth, isOfGroups: ofGroups)
+            let spare = spares.withLock { spares in
+                spares.lastIndex { $0.kind == kind }.map { spares.remove(at: $0) }
+            }
+            let iterator = spare ?? KeptIterator(kind, of: snapshot)
+            let outcome = try read(iterator)
+            guard outcome != .notCached else { return outcome }
+            spares.withLock { if $0.count < Self.sparesMax { $0.append(iterator) } }
+            return outcome
         }
     }
 }

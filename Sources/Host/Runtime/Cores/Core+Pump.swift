@@ -13,6 +13,7 @@ internal import HTTP
 internal import Injection
 internal import NIOCore
 internal import Node
+internal import RocksStorage
 
 extension Core {
     /// Work of the host that has a place among the events.
@@ -152,6 +153,7 @@ extension Core {
         isTurnOpen = true
         units.setSlowThreshold(nanoseconds: services.log.slowNanoseconds)
         turnWall = Clocks.wall()
+        KernelCache.allow(byteCount: KernelCache.bytesPerTurn)
         loop.execute { self.endTurn() }
     }
 

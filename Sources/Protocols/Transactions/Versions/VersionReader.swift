@@ -70,13 +70,22 @@ package struct VersionReader {
             }
         }
         var result = Result<VersionLookup, DecodeError>.success(.missing)
-        let start = VersionedSpace.key(key, at: version)
-        let outcome = try view.scanGroup(from: start, tier: tier) { stored, record in
-            result = Result { () throws(DecodeError) in try VersionedSpace.parts(of: stored) }
-                .flatMap { value(record, $0.version) }
-            return .stop
+        let isKnown = try showVersion(of: key) { order, record in
+            result = value(record, VersionedSpace.version(order))
         }
-        return outcome == .notCached ? .notCached : try valid(result, key)
+        return isKnown ? try valid(result, key) : .notCached
+    }
+
+    /// Visits the record that decides about a key, if it has one. The stored key is on the stack.
+    private func showVersion(of key: Key, _ visit: VersionVisitor) throws(StorageError) -> Bool {
+        let count = VersionedSpace.storedCount(of: key.bytes)
+        let result = withUnsafeTemporaryAllocation(byteCount: count, alignment: 1) { stored in
+            VersionedSpace.write(key, at: version, to: stored)
+            return Result { () throws(StorageError) in
+                try view.showVersion(from: UnsafeRawBufferPointer(stored), tier: tier, visit)
+            }
+        }
+        return try result.get()
     }
 
     private func value(
@@ -225,18 +234,22 @@ package struct VersionReader {
     func show(
         _ key: Key, _ visit: (_ key: UnsafeRawBufferPointer, _ entry: Entry) -> ScanStep
     ) throws(StorageError) -> Bool {
-        var walk = VersionWalk(version: version, wall: wall, reverse: false, steppedOverMax: 1)
-        let start = VersionedSpace.key(key, at: version)
         var isTooLarge = false
-        let outcome = try view.scanAnotherGroup(from: start, tier: tier) { stored, record in
+        var damage: DecodeError?
+        let isKnown = try showVersion(of: key) { order, record in
             isTooLarge = record.count > bytesMax
-            guard !isTooLarge else { return .stop }
+            guard !isTooLarge else { return }
             noteDiscarded(byteCount: record.count, isWanted)
-            _ = walk.step(stored, record, visit)
-            return .stop
+            do throws(DecodeError) {
+                guard let entry = try Entry(record, of: VersionedSpace.version(order), at: wall)
+                else { return }
+                _ = key.bytes.withUnsafeBytes { visit($0, entry) }
+            } catch {
+                damage = error
+            }
         }
-        if let error = walk.error { throw .corrupt("a version: \(error)") }
-        return outcome != .notCached && !isTooLarge
+        if let damage { throw .corrupt("a version: \(damage)") }
+        return isKnown && !isTooLarge
     }
 
     /// Visits the value of one key within a scan. Returns nil if the scan goes on.

@@ -43,8 +43,7 @@ struct VersionWalk {
             if !isSameKey(parts.prefix) {
                 if reverse { try emitCandidate(visit) }
                 if isStopped { return .stop }
-                prefix.removeAll(keepingCapacity: true)
-                prefix.append(contentsOf: parts.prefix)
+                prefix.overwrite(count: parts.prefix.count) { $0.copyMemory(from: parts.prefix) }
                 isDecided = false
                 steppedOver = 0
             }
@@ -53,7 +52,10 @@ struct VersionWalk {
                 candidate = (Bytes(record), parts.version)
             } else if isVisible {
                 isDecided = true
-                try emit(record, parts.version, visit)
+                if let entry = try VersionReader.Entry(record, of: parts.version, at: wall) {
+                    try VersionedSpace.decode(parts.prefix, into: &user)
+                    emit(entry, visit)
+                }
                 return isStopped ? .stop : .more
             }
             steppedOver += 1
@@ -118,21 +120,33 @@ struct VersionWalk {
     private mutating func emitCandidate(_ visit: Visitor) throws(DecodeError) {
         guard let (record, version) = candidate.take() else { return }
         let result = record.withUnsafeBytes { bytes in
-            Result { () throws(DecodeError) in try emit(bytes, version, visit) }
+            Result { () throws(DecodeError) in
+                guard let entry = try VersionReader.Entry(bytes, of: version, at: wall) else {
+                    return
+                }
+                try decodeKey()
+                emit(entry, visit)
+            }
         }
         try result.get()
     }
 
-    private mutating func emit(
-        _ record: UnsafeRawBufferPointer, _ version: Timestamp, _ visit: Visitor
-    ) throws(DecodeError) {
-        let content = try VersionRecord.decode(record)
-        guard content.isVisible(at: wall), let count = content.valueCount else { return }
-        try decodeKey()
-        let entry = VersionReader.Entry(
-            value: UnsafeRawBufferPointer(rebasing: record[..<count]), version: version,
-            expiresAt: content.expiresAt)
+    private mutating func emit(_ entry: VersionReader.Entry, _ visit: Visitor) {
         let step = user.withUnsafeBytes { visit($0, entry) }
         if step == .stop { isStopped = true }
+    }
+}
+
+extension VersionReader.Entry {
+    /// Returns nil unless the record has a value at that time.
+    @inline(__always)
+    init?(
+        _ record: UnsafeRawBufferPointer, of version: Timestamp, at wall: WallTime
+    ) throws(DecodeError) {
+        let content = try VersionRecord.decode(record)
+        guard content.isVisible(at: wall), let count = content.valueCount else { return nil }
+        self.init(
+            value: UnsafeRawBufferPointer(rebasing: record[..<count]), version: version,
+            expiresAt: content.expiresAt)
     }
 }

@@ -34,22 +34,38 @@ package enum VersionedSpace {
 
     /// In groups, so that no encoding is the beginning of another one.
     static func append(_ user: Bytes, to stored: inout Bytes) {
-        let (start, whole) = (stored.count, user.count / groupCount)
-        stored.append(contentsOf: repeatElement(0, count: (whole + 1) * (groupCount + 1)))
-        stored.withUnsafeMutableBytes { target in
-            user.withUnsafeBytes { source in
-                var offset = start
-                for group in 0..<whole {
-                    let word = source.loadUnaligned(
-                        fromByteOffset: group * groupCount, as: UInt64.self)
-                    target.storeBytes(of: word, toByteOffset: offset, as: UInt64.self)
-                    target[offset + groupCount] = 0xFF
-                    offset += groupCount + 1
-                }
-                let rest = UnsafeRawBufferPointer(rebasing: source[(whole * groupCount)...])
-                UnsafeMutableRawBufferPointer(rebasing: target[offset...]).copyMemory(from: rest)
-                target[offset + groupCount] = 0xFF - UInt8(groupCount - rest.count)
+        let start = stored.count
+        let count = (user.count / groupCount + 1) * (groupCount + 1)
+        stored.append(contentsOf: repeatElement(0, count: count))
+        stored.withUnsafeMutableBytes { write(user, to: $0, from: start) }
+    }
+
+    /// - Parameter stored: has the size `storedCount`.
+    static func write(_ user: Key, at version: Timestamp, to stored: UnsafeMutableRawBufferPointer)
+    {
+        stored[0] = prefix
+        write(user.bytes, to: stored, from: 1)
+        let order = (~version.rawValue).bigEndian
+        stored.storeBytes(of: order, toByteOffset: stored.count - timestampCount, as: UInt64.self)
+    }
+
+    @inline(__always)
+    private static func write(
+        _ user: Bytes, to target: UnsafeMutableRawBufferPointer, from start: Int
+    ) {
+        user.withUnsafeBytes { source in
+            let whole = source.count / groupCount
+            var offset = start
+            for group in 0..<whole {
+                let word = source.loadUnaligned(fromByteOffset: group * groupCount, as: UInt64.self)
+                target.storeBytes(of: word, toByteOffset: offset, as: UInt64.self)
+                target[offset + groupCount] = 0xFF
+                offset += groupCount + 1
             }
+            let rest = UnsafeRawBufferPointer(rebasing: source[(whole * groupCount)...])
+            target.storeBytes(of: 0, toByteOffset: offset, as: UInt64.self)
+            UnsafeMutableRawBufferPointer(rebasing: target[offset...]).copyMemory(from: rest)
+            target[offset + groupCount] = 0xFF - UInt8(groupCount - rest.count)
         }
     }
 
@@ -124,17 +140,36 @@ package enum VersionedSpace {
     static func decode(
         _ prefix: UnsafeRawBufferPointer, into user: inout Bytes
     ) throws(DecodeError) {
-        user.removeAll(keepingCapacity: true)
-        var offset = 1
+        var (offset, count) = (1, 0)
         while offset + groupCount < prefix.count {
             let padding = Int(0xFF - prefix[offset + groupCount])
             let isLast = offset + groupCount + 1 == prefix.count
             guard padding <= groupCount, isLast == (padding > 0) else {
                 throw DecodeError(expected: "a group's marker", offset: offset + groupCount)
             }
-            let group = prefix[offset..<offset + groupCount - padding]
-            user.append(contentsOf: UnsafeRawBufferPointer(rebasing: group))
-            offset += groupCount + 1
+            (offset, count) = (offset + groupCount + 1, count + groupCount - padding)
         }
+        guard let first = prefix.baseAddress else { return user.removeAll() }
+        user.overwrite(count: count) { target in
+            var (source, done) = (first + 1, 0)
+            while done + groupCount <= count {
+                let word = source.loadUnaligned(as: UInt64.self)
+                target.storeBytes(of: word, toByteOffset: done, as: UInt64.self)
+                (source, done) = (source + groupCount + 1, done + groupCount)
+            }
+            (target.baseAddress?.advanced(by: done))?.copyMemory(
+                from: source, byteCount: count - done)
+        }
+    }
+}
+
+extension Bytes {
+    /// Gives the bytes a new count, and lets `fill` write all of them. It is cheaper than removing
+    /// and appending, above all for keys of one length.
+    @inline(__always)
+    mutating func overwrite(count: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
+        if count < self.count { removeLast(self.count - count) }
+        if count > self.count { append(contentsOf: repeatElement(0, count: count - self.count)) }
+        withUnsafeMutableBytes(fill)
     }
 }

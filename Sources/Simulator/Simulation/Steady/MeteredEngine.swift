@@ -36,6 +36,8 @@ final class MeteredEngine: KeyValueEngine {
 
     func view() -> any EngineView { MeteredView(engine.view(), meter: meter) }
 
+    var writeMark: UInt64? { engine.writeMark }
+
     func write(_ batch: WriteBatch, sync: Bool) throws(StorageError) {
         try engine.write(batch, sync: sync)
     }

@@ -19,7 +19,7 @@ import Testing
             options.memtableBytes = 64 << 10
             options.tableBytes = 64 << 10
             options.openFilesMax = 20
-            options.blockCacheBytes = 1 << 20
+            options.cacheBytes = 1 << 20
             let path = folder.path + "/db"
             do {
                 let engine = try RocksEngine(
@@ -45,8 +45,13 @@ import Testing
         return (0..<300).map { _ in UInt8.random(in: 0...255, using: &generator) }
     }
 
-    @Test func gets() throws {
+    /// The bytes that the reads may take from the kernel's cache.
+    static let allowances = [0, 1 << 30]
+
+    @Test(arguments: allowances) func gets(allowance: Int) throws {
         let engine = try Store().engine
+        KernelCache.allow(byteCount: allowance)
+        defer { KernelCache.allow(byteCount: 0) }
         let view = engine.view()
         var cold = 0
         var wrong = 0
@@ -70,8 +75,24 @@ import Testing
         #expect(try engine.get(.raw, Key([9]), tier: .disk) == .missing)
     }
 
-    @Test(arguments: [false, true]) func scans(reverse: Bool) throws {
+    /// The loop would wait for the lock that RocksDB holds while it opens a table.
+    @Test func theKernelsCacheRestsWhileTablesAreOpened() throws {
+        let engine = try Store().engine
+        KernelCache.allow(byteCount: 1)
+        defer { KernelCache.allow(byteCount: 0) }
+        var states = [engine.canReadKernelCache]
+        _ = try engine.view().scan(.raw, .all, reverse: false, tier: .disk) { _, _ in
+            states.append(engine.canReadKernelCache)
+            return .more
+        }
+        #expect(states.first == true && states.last == false)
+        #expect(engine.canReadKernelCache)
+    }
+
+    @Test(arguments: [false, true], allowances) func scans(reverse: Bool, allowance: Int) throws {
         let view = try Store().engine.view()
+        KernelCache.allow(byteCount: allowance)
+        defer { KernelCache.allow(byteCount: 0) }
         var outcomes: Set<ScanOutcome> = []
         for start in stride(from: 0, to: Self.count, by: 331) {
             let end = min(start + Limits.entriesVisitedInline - 1, Self.count)

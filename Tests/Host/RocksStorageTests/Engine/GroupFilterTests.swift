@@ -247,12 +247,15 @@ private func writeAsEarlierProgram(_ batch: WriteBatch, path: String) throws {
             let expected = try records(from: key, in: model)
             #expect(try records(from: key, in: view, .cached) ?? expected == expected)
             #expect(try records(from: key, in: view) == expected)
+        }
+        if key.bytes.first == VersionGroup.prefix {
             var first: Bytes?
-            _ = try view.scanAnotherGroup(from: key, tier: .disk) { key, value in
-                first = Bytes(key) + value
-                return .stop
+            _ = try key.bytes.withUnsafeBytes { start in
+                try view.showVersion(from: start, tier: .disk) { order, record in
+                    first = VersionGroup.shared(by: start) + Bytes(order) + Bytes(record)
+                }
             }
-            #expect(first == expected?.first)
+            #expect(try first == records(from: key, in: model)?.first)
         }
         #expect(try view.get(.raw, key, tier: .disk) == model.get(.raw, key, tier: .disk))
         for reverse in [false, true] {

@@ -102,8 +102,8 @@ import Testing
     }
 
     @Test func otherRecordsAreNotMistakenForIt() throws {
-        // One bucket, so that all meet in it.
-        let cache = RecordCache(byteCount: 0)
+        // So small that they replace each other.
+        let cache = RecordCache(byteCount: 4 << 10)
         for round in 0..<3 {
             for number in 0..<50 {
                 let name = Bytes("r\(number)".utf8)
@@ -113,8 +113,34 @@ import Testing
         }
     }
 
+    /// The view may or may not have a write that was running when it was taken.
+    @Test func aViewFromWithinAWriteNeitherUsesNorKeepsItsKey() throws {
+        let state = try cache.changing(write) { () throws(StorageError) in cache.settledState }
+        for _ in 0..<2 {
+            let found = try cache.record(of: key, inView: state) { () throws(StorageError) in
+                .missing
+            }
+            #expect(found == .missing)
+            let newest = try cache.record(of: key) { () throws(StorageError) in .found([1]) }
+            #expect(newest == .found([1]))
+        }
+    }
+
+    @Test(arguments: [1, 300, 4_000]) func bytesLimitItAndUsedRecordsStay(size: Int) throws {
+        let (limit, record) = (256 << 10, Bytes(repeating: 1, count: size))
+        let cache = RecordCache(byteCount: limit)
+        let count = 4 * limit / (size + 100)
+        for number in 0..<count {
+            for name in [key, Bytes("r\(number)".utf8)] {
+                _ = try cache.record(of: name) { () throws(StorageError) in .found(record) }
+            }
+        }
+        #expect(cache.statistics.hits == UInt64(count - 1))
+        #expect((limit / 4 * 3...limit).contains(cache.statistics.byteCount))
+    }
+
     @Test func largeAndMissingRecordsAreSearchedEachTime() throws {
-        for lookup in [Lookup.missing, .notCached, .found(Bytes(repeating: 1, count: 2_000))] {
+        for lookup in [Lookup.missing, .notCached, .found(Bytes(repeating: 1, count: 5_000))] {
             for _ in 0..<2 {
                 let found = try cache.record(of: key) { () throws(StorageError) in lookup }
                 #expect(found == lookup)
