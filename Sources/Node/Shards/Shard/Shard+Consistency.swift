@@ -16,6 +16,7 @@ extension Shard {
         if let late = touched.first(where: missesDeadline) {
             return "region \(late.number): its deadline is before that of the shard"
         }
+        if !isTurnOpen, state.sharedView.isOpen { return "a view has outlasted its turn" }
         return state.work.groups.inconsistency(among: state.work.writes)
     }
 

@@ -296,6 +296,7 @@ package struct Shard {
         if !table.retiring.isEmpty { vacateRetired() }
         let hasFailed = state.failure != nil
         firstDeadline = table.regions[RegionTable.firstSlot].nextDeadline(hasFailed: hasFailed)
+        state.sharedView.endTurn(rules)
         isTurnOpen = false
         if state.isSplit, state.settings.cores > 1 { shareUsage() }
     }

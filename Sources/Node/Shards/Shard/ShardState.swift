@@ -32,6 +32,7 @@ struct ShardState {
     /// The replies for local gateways that leave together at the end of the step.
     var replies = Runs()
     var missedReads = MissedReads()
+    var sharedView = SharedView()
     /// The first deadline of requests from other stores, or an earlier time.
     var peerDeadline = Instant.distantFuture
     var peerRequestCount = 0

@@ -271,6 +271,7 @@ extension Region {
             shard.work.writes[write]?.term = term
         }
         let read = shard.bounded(read, for: pending)
+        let view = view?.detached
         shard.effects.append(.read(handle.number, read, view, rules.timeOfDiskRead(time), payer))
     }
 

@@ -76,7 +76,7 @@ extension Region {
     ) {
         let commands = waiting.request.commands
         // While no apply is in flight, the data is constant during this turn and needs no view.
-        var view = status.isSettled ? nil : shard.engine.view()
+        var view = status.isSettled ? nil : shard.view()
         for (index, command) in commands.enumerated() {
             let place = CommandPlace(request: waiting.handle, index: index)
             guard case .transaction(let transaction) = command, transaction.suitsReplica else {
@@ -91,7 +91,7 @@ extension Region {
                 continue
             }
             // A reader thread could otherwise find a snapshot that is being installed.
-            view = view ?? shard.engine.view()
+            view = view ?? shard.view()
             readElsewhere(read, of: view, .answer(place, command), at: now, on: &shard)
         }
     }

@@ -156,7 +156,7 @@ extension Region {
 
     private mutating func run(_ read: VersionReads.Read, at now: Now, on shard: inout ShardState) {
         guard shard.requests.contains(read.handle) else { return }
-        let view = shard.engine.view()
+        let view = shard.view()
         for (index, command) in read.commands.enumerated() {
             let place = CommandPlace(request: read.handle, index: index)
             if case .feed(.changes(let query)) = command {
