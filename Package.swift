@@ -147,7 +147,7 @@ add(
 add(
     in: "Sources/Protocols",
     library("Storage", ["Base"], settings: strict + inlined),
-    library("QueryEngine", ["JSONBytes", "QuerySyntax"]),
+    library("QueryEngine", ["JSONBytes", "QuerySyntax"], settings: strict + inlined),
     library("Raft", ["Base"], settings: mutable + inlined),
     library("Raw", ["Storage"], settings: strict + inlined),
     library("Transactions", ["JSONPatches", "Storage", "QueryEngine"], settings: strict + inlined),

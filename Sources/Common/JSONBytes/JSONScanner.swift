@@ -24,12 +24,20 @@ package struct JSONScanner {
     private let count: Int
     private var checksNested = true
     private var allowsSpace = true
+    private var allowsEscapes = true
 
     /// nil for an empty text.
     package init?(_ text: UnsafeRawBufferPointer) {
         guard let base = text.baseAddress, !text.isEmpty else { return nil }
         self.base = base
         count = text.count
+    }
+
+    /// A scanner for which white space and escapes are malformed.
+    package var onlyCompact: JSONScanner {
+        var scanner = self
+        (scanner.allowsSpace, scanner.allowsEscapes) = (false, false)
+        return scanner
     }
 
     /// Visits the members in their order.
@@ -265,7 +273,7 @@ package struct JSONScanner {
     private func rest(ofString start: Int, at first: Int) -> Token? {
         var offset = skipPlain(at: first, stopsAt: 0)
         let hasEscapes = self[offset] == UInt8(ascii: "\\")
-        while self[offset] == UInt8(ascii: "\\") {
+        while self[offset] == UInt8(ascii: "\\"), allowsEscapes {
             if self[offset + 1] == UInt8(ascii: "u") {
                 guard (2..<6).allSatisfy({ PercentCoding.hexDigit(self[offset + $0]) != nil })
                 else {

@@ -87,29 +87,34 @@ package enum JSONStrings {
         json.append(quote)
     }
 
-    /// A value without white space and without needless escapes; nil if a string in it is no text.
-    package static func compact(_ value: UnsafeRawBufferPointer) -> Bytes? {
-        var json = Bytes()
-        json.reserveCapacity(value.count)
-        var offset = 0
+    /// A value without white space and without needless escapes, and whether all its strings are
+    /// text. The others keep their spelling.
+    package static func compact(_ value: UnsafeRawBufferPointer) -> (json: Bytes, isText: Bool) {
+        var (json, isText) = (Bytes(capacity: value.count), true)
+        // The bytes from `kept` up to `offset` stay as they are.
+        var (kept, offset) = (0, 0)
         while offset < value.count {
-            guard value[offset] == quote else {
-                if !JSONScanner.isSpace(value[offset]) { json.append(value[offset]) }
-                offset += 1
-                continue
-            }
-            var end = offset + 1
-            while value[end] != quote { end += value[end] == backslash ? 2 : 1 }
-            let content = UnsafeRawBufferPointer(rebasing: value[offset + 1..<end])
-            if content.contains(backslash) {
-                guard let text = unescaped(content) else { return nil }
+            if value[offset] == quote {
+                let string = JSONScanner.token(at: offset, of: value)
+                offset = string.end
+                guard string.hasEscapes else { continue }
+                guard let text = unescaped(value.part(string.start + 1..<string.end - 1)) else {
+                    isText = false
+                    continue
+                }
+                json.append(contentsOf: value.part(kept..<string.start))
                 text.withUnsafeBytes { append($0, to: &json) }
+                kept = offset
+            } else if JSONScanner.isSpace(value[offset]) {
+                json.append(contentsOf: value.part(kept..<offset))
+                offset += 1
+                kept = offset
             } else {
-                append(content, to: &json)
+                offset += 1
             }
-            offset = end + 1
         }
-        return json
+        json.append(contentsOf: value.part(kept..<offset))
+        return (json, isText)
     }
 }
 

@@ -43,8 +43,8 @@ package struct JSONText: Sendable {
                 var name = Bytes()
                 guard name.append(nameToken, of: text) else { return members = nil }
                 let value = UnsafeRawBufferPointer(rebasing: text[token.range])
-                let compact = token.hasEscapes ? JSONStrings.compact(value) : nil
-                members?.append((name, JSONText(checked: compact ?? Bytes(value))))
+                let json = token.hasEscapes ? JSONStrings.compact(value).json : Bytes(value)
+                members?.append((name, JSONText(checked: json)))
             }
             return isObject == true ? members : nil
         }

@@ -50,6 +50,11 @@ extension Limits {
     package static let versionsPerQueryStep = 50_000
     /// Bytes of keys and values after which a step ends, for rows that are large.
     package static let inputBytesPerQueryStep = 32 << 20
+    /// The work after which a step leaves the event loop: a few rows through an index.
+    package static let looksOfInlineQuery = 16
+    /// Memory of a step (`QueryStep.byteCount`) above which it is not tried there. Its plan and
+    /// each of its rows take time for every column and constant.
+    package static let inlineQueryBytes = 64 << 10
     /// Regions without keys after which a page ends. Each may be full of deleted ones.
     package static let stepsPerPage = 16
     /// Regions that a query asks at a time, and for one page, once it has used an index. Most of

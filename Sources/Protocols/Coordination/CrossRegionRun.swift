@@ -31,6 +31,9 @@ package struct CrossRegionRun: Sendable {
     package struct ReadOptions: Sendable {
         /// Whether this store leads region 1, so that a version costs no round trip.
         let hasOracle: Bool
+        /// Whether the step of a query may get its version. A leader below level 12 would not hold
+        /// that version for the next page.
+        package var stepsGetVersions = true
         /// Both are false only for a known bug.
         package var checksNamedVersions = true
         package var joinsInOrder = true
@@ -58,7 +61,7 @@ package struct CrossRegionRun: Sendable {
         self.commands = commands
         known = Array(repeating: nil, count: commands.count)
         waiting = [Array(commands.indices)]
-        query = QueryRun(commands[0])
+        query = QueryRun(commands[0], options: options)
         if query == nil {
             versionRead = CrossRegionVersionRead(commands, rule: rule, options: options)
         }

@@ -11,7 +11,7 @@ internal import QueryEngine
 internal import QuerySyntax
 
 struct FirstPage: StepJoiner {
-    private let query: Query
+    private var query: Query
     private let format: RowFormat
     private let limit: Int?
     /// The keys that the page does not cover yet.
@@ -21,6 +21,7 @@ struct FirstPage: StepJoiner {
     private var stepCount = 0
     private(set) var result = QueryResult()
     private(set) var isComplete = false
+    private(set) var uniqueIndex: (name: String, id: UInt64)?
 
     /// The bytes by which a page may exceed those of one step.
     private static let bytesBeforeFullStep = Limits.bytesPerPage / 16
@@ -35,7 +36,7 @@ struct FirstPage: StepJoiner {
         return max(1, wanted - early.count)
     }
 
-    private var isNamed: Bool { query.text.index != nil }
+    private var isNamed: Bool { query.namedIndex != nil }
     private var rowsLeft: Int? { limit.map { $0 - result.page.rowCount } }
 
     func work(for piece: KeyRange) -> QueryStep.Work {
@@ -74,6 +75,8 @@ struct FirstPage: StepJoiner {
             result.page.rowCount += step.page.rowCount
         }
         result.count(step)
+        query.scope.likelyIndex = step.index
+        if let name = step.index, let id = step.uniqueIndex { uniqueIndex = (name, id) }
         result.next = step.next ?? (end == rest.end ? nil : end)
         rest.start = result.next ?? rest.start
         stepCount += 1

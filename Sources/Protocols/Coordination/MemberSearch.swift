@@ -70,6 +70,7 @@ struct MemberSearch: StepJoiner {
         return [rest]
     }
 
+    mutating func begin(regionCount: Int) { page.begin(regionCount: regionCount) }
     mutating func meetOutdatedStore() { if probe == nil { page.meetOutdatedStore() } }
 
     mutating func nextRound() -> [KeyRange] {

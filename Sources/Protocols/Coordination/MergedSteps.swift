@@ -2,6 +2,9 @@
 ///
 /// Rows that are sorted by `_key` are complete as soon as no unread key can precede them. If the
 /// best of too many groups are wanted, the range is read once for each share of the groups.
+///
+/// Where an index gives the order, each region first returns twice its share of the page. A second
+/// round continues those whose last row is on the page, because only they can have more for it.
 internal import Base
 internal import QueryEngine
 internal import QuerySyntax
@@ -17,6 +20,9 @@ struct MergedSteps: StepJoiner {
     private var division = RestDivision()
     /// The pieces that continue in the middle of an index.
     private var positions: [(piece: KeyRange, position: Bytes)] = []
+    /// The pieces that have stopped at `QueryScope.rowsAtFirst`, with their last rows.
+    private var cuts: [(piece: KeyRange, last: Bytes, looks: Int)] = []
+    private var isSecondRound = false
     /// With a `keyOrder`: the unread keys in ascending order, and the rows that precede them all.
     private var unread: [KeyRange]
     private var settledCount = 0
@@ -33,7 +39,7 @@ struct MergedSteps: StepJoiner {
 
     /// The first keys usually have the rows of a `keyOrder`, so other steps would be wasted.
     var stepsAtOnce: Int {
-        if total.index != nil, query.keyOrder == nil || query.text.index != nil {
+        if total.index != nil, query.keyOrder == nil || query.namedIndex != nil {
             let rowsLeft = query.keyOrder == nil ? nil : limit.map { $0 - settledCount }
             return Self.steps(for: rowsLeft, after: stepCount, with: best.all.count)
         }
@@ -59,7 +65,23 @@ struct MergedSteps: StepJoiner {
         if let work = division.work(for: piece) { return work }
         var query = query
         query.scope.position = positions.first { $0.piece == piece }?.position
-        return .evaluate(query, format, limit: limit.map { $0 - settledCount })
+        query.scope.likelyIndex = total.index
+        guard isSecondRound, let cut = cuts.first(where: { $0.piece.overlaps(piece) }) else {
+            return .evaluate(query, format, limit: limit.map { $0 - settledCount })
+        }
+        (query.scope.after, query.scope.spentLooks) = (cut.last, cut.looks)
+        return .evaluate(query, format, limit: max(1, room(after: cut.last)))
+    }
+
+    mutating func begin(regionCount: Int) {
+        guard let limit, !query.isGrouped, query.keyOrder == nil else { return }
+        let rows = (2 * limit + regionCount - 1) / regionCount
+        if rows < limit { query.scope.rowsAtFirst = rows }
+    }
+
+    /// The most rows that can follow this order on the page.
+    private func room(after order: Bytes) -> Int {
+        (limit ?? 0) - best.all.partitionPoint { compareBytes($0.order, order) <= 0 }
     }
 
     mutating func add(_ step: QueryResult, of piece: KeyRange) -> [KeyRange] {
@@ -72,6 +94,9 @@ struct MergedSteps: StepJoiner {
             return []
         }
         total.count(step)
+        if let looks = step.looksUntilCut, let last = step.sortedRows.last {
+            cuts.append((piece, last.order, looks))
+        }
         stepCount += 1
         do throws(QueryFailure) {
             if query.isGrouped { try groups.merge(step) } else { try best.merge(step) }
@@ -91,9 +116,13 @@ struct MergedSteps: StepJoiner {
 
     mutating func nextRound() -> [KeyRange] {
         if beginsAgain {
-            query.scope.share.number = 0
+            (query.scope.share.number, query.scope.rowsAtFirst) = (0, nil)
             self = MergedSteps(query, as: format, limit: limit, over: whole)
             return [whole]
+        }
+        if !isComplete, !isSecondRound, !cuts.isEmpty {
+            (isSecondRound, query.scope.rowsAtFirst, division) = (true, nil, RestDivision())
+            return cuts.filter { room(after: $0.last) > 0 }.map(\.piece)
         }
         guard !isComplete, query.scope.share.number + 1 < query.scope.share.count else { return [] }
         do throws(QueryFailure) {

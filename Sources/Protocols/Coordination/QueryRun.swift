@@ -1,8 +1,9 @@
 /// Carries out a query as bounded steps, each within one region, and joins their results.
 ///
-/// Region 1 names the version first. The state at a version never changes, so the steps may run in
-/// any order, and a step whose region has split is cut again. A `StepJoiner` decides which steps
-/// are needed, and how many of them run at a time.
+/// The first step gets the version if it would run alone anyway, and otherwise region 1 names it.
+/// The state at a version never changes, so the steps may run in any order, and a step whose region
+/// has split is cut again. A `StepJoiner` decides which steps are needed, and how many of them run
+/// at a time.
 internal import Base
 internal import Commands
 internal import QueryEngine
@@ -10,6 +11,12 @@ internal import Replication
 internal import Transactions
 
 struct QueryRun: Sendable {
+    /// Whether the row that was found through a unique index is the only one. A region cannot tell,
+    /// because it also enforces an index that is still checked, or violated.
+    private enum Uniqueness {
+        case unknown, asked, doubtful, proven
+    }
+
     private let asOf: Transaction.AsOf
     private let use: VersionUse.Kind
     private var version: Timestamp?
@@ -19,16 +26,25 @@ struct QueryRun: Sendable {
     /// Whether the page may skip some keys of the request, and no `MemberSearch` examines those.
     private var skipsKeys = false
     private var isAskingForVersion = false
+    private let stepsGetVersions: Bool
+    private let keys: KeyRange
+    /// The regions that have keys and have not answered, by the map at the first step.
+    private var regionsLeft: Int?
+    private var uniqueness = Uniqueness.unknown
     /// See `Transaction.isIssued`.
     private var isIssued = false
     private var failure: Outcome?
 
+    /// The regions from which on it is cheaper to ask region 1 about a unique index.
+    private static let regionsWorthProof = 2
+
     /// Returns nil unless the command is a query.
-    init?(_ command: Command) {
+    init?(_ command: Command, options: CrossRegionRun.ReadOptions) {
         guard case .transaction(let transaction) = command, var whole = transaction.query else {
             return nil
         }
         (asOf, use) = (transaction.asOf, transaction.useOfParts)
+        stepsGetVersions = options.stepsGetVersions && asOf == .latest
         switch whole.work {
         case .divide(let count): joiner = JoinedRanges(count: count)
         case .listColumns(let limit): joiner = JoinedColumns(keyLimit: limit)
@@ -48,7 +64,8 @@ struct QueryRun: Sendable {
             }
             whole.range = keys
         }
-        pieces = RangePieces(whole.isEmpty ? [] : [whole.range], in: .versioned)
+        keys = whole.isEmpty ? .empty : whole.range
+        pieces = RangePieces([keys], in: .versioned)
         // A step checks the version itself.
         if case .version(let named) = asOf, !whole.isEmpty { version = named }
     }
@@ -61,59 +78,87 @@ struct QueryRun: Sendable {
             : FirstPage(query, as: format, limit: limit, over: keys)
     }
 
+    private var isComplete: Bool { joiner.isComplete || uniqueness == .proven }
+
     /// Nil until the query has ended.
     var outcome: Outcome? {
-        guard pieces.isDone, !isAskingForVersion else { return nil }
+        guard pieces.isDone, !isAskingForVersion, uniqueness != .asked else { return nil }
         guard failure == nil, let version else { return failure }
         var result = joiner.result
+        if uniqueness == .proven { result.next = nil }
         // History: (1) the few rows that are read lack an optional member, (2) the client reports
         // a misspelt name.
         if skipsKeys || result.index != nil { result.missingColumns = [] }
         return .transaction(TransactionOutcome(version: version, results: [.queried(result)]))
     }
 
-    /// A transaction for one region that may be sent now.
+    /// A command for one region that may be sent now. Its piece is empty unless it is a step.
     mutating func nextStep(by map: RegionMap) -> (command: Command, piece: KeyRange)? {
-        guard let version else {
-            guard !isAskingForVersion, failure == nil else { return nil }
-            isAskingForVersion = true
-            return (.transaction(Transaction(then: [], asOf: asOf)), .empty)
+        guard !isAskingForVersion, uniqueness != .asked, failure == nil else { return nil }
+        if regionsLeft == nil, !keys.isEmpty {
+            let count = map.count(of: VersionedSpace.range(keys))
+            regionsLeft = count
+            joiner.begin(regionCount: count)
+        }
+        if version == nil {
+            guard pieces.inFlight == 0 else { return nil }
+            guard stepsGetVersions, !pieces.isDone, regionsLeft == 1 || joiner.stepsAtOnce == 1
+            else {
+                isAskingForVersion = true
+                return (.transaction(Transaction(then: [], asOf: asOf)), .empty)
+            }
+        }
+        if uniqueness == .unknown, !joiner.isComplete, let index = joiner.uniqueIndex,
+            (regionsLeft ?? 0) - pieces.inFlight >= Self.regionsWorthProof
+        {
+            uniqueness = .asked
+            return (.index(.table(.show(index.name))), .empty)
         }
         guard let piece = pieces.next(by: map, limit: joiner.stepsAtOnce, reverse: isReverse) else {
             return nil
         }
         let step = QueryStep(joiner.work(for: piece), over: piece)
-        var read = Transaction(then: [.query(step)], asOf: .version(version), use: use)
+        var read = Transaction(
+            then: [.query(step)], asOf: version.map { .version($0) } ?? .latest, use: use)
         read.isIssued = isIssued
         return (.transaction(read), piece)
     }
 
+    /// An index that was ready before the version and still is has had no duplicate at it.
+    private func provesUniqueness(_ outcome: Outcome?) -> Bool {
+        guard case .index(.table(_, let indexes))? = outcome, let index = indexes.first, let version
+        else { return false }
+        return index.id.rawValue == joiner.uniqueIndex?.id && index.stage == .ready
+            && index.since <= version
+    }
+
     /// - Parameter outcome: nil if the region has split, so that the piece has to be cut again.
     mutating func receive(_ outcome: Outcome?, of piece: KeyRange) {
-        if case .transaction? = outcome { isIssued = true }
+        if case .transaction(let found)? = outcome {
+            (version, isIssued) = (version ?? found.version, true)
+        }
         if isAskingForVersion {
             isAskingForVersion = false
-            if case .transaction(let found)? = outcome {
-                version = found.version
-            } else {
-                failure = outcome
-            }
+            if version == nil { failure = outcome }
+        } else if piece.isEmpty {
+            uniqueness = provesUniqueness(outcome) ? .proven : .doubtful
         } else if case .transaction(let found)? = outcome,
             case .queried(let result)? = found.results.first
         {
             pieces.finishPiece()
-            if failure == nil, !joiner.isComplete {
+            regionsLeft? -= 1
+            if failure == nil, !isComplete {
                 let rests = joiner.add(result, of: piece)
                 pieces.add(isReverse ? rests.reversed() : rests)
             }
         } else if let outcome {
             pieces.finishPiece()
             if case .notUnderstood? = outcome.refusal { joiner.meetOutdatedStore() }
-            if !joiner.isComplete { failure = failure ?? outcome }
+            if !isComplete { failure = failure ?? outcome }
         } else {
             pieces.putBack(piece)
         }
-        if failure != nil || joiner.isComplete { pieces.stop() }
+        if failure != nil || isComplete { pieces.stop() }
         if failure == nil, pieces.isDone { pieces.add(joiner.nextRound()) }
     }
 }

@@ -8,7 +8,11 @@ protocol StepJoiner: Sendable {
     /// Whether this round needs no further step, although not all keys may have been read.
     var isComplete: Bool { get }
     var result: QueryResult { get }
+    /// The unique index in which a row of the result was found, if that could end the round.
+    var uniqueIndex: (name: String, id: UInt64)? { get }
 
+    /// Called before the first step, with the number of regions that have the keys.
+    mutating func begin(regionCount: Int)
     func work(for piece: KeyRange) -> QueryStep.Work
     /// Returns the keys of the piece that need another step, in ascending order.
     mutating func add(_ step: QueryResult, of piece: KeyRange) -> [KeyRange]
@@ -21,6 +25,8 @@ protocol StepJoiner: Sendable {
 
 extension StepJoiner {
     var stepsAtOnce: Int { Limits.regionsCountedAtOnce }
+    var uniqueIndex: (name: String, id: UInt64)? { nil }
+    mutating func begin(regionCount: Int) {}
     mutating func nextRound() -> [KeyRange] { [] }
     mutating func meetOutdatedStore() {}
 

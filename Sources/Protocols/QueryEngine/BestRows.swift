@@ -2,7 +2,8 @@
 ///
 /// A heap has the worst of them on top, so one comparison of integers rejects most rows. If they
 /// arrive from worst to best, as for "the ten newest", every row displaces another. So a row enters
-/// as a copy of its value in reused memory, and only those that remain are converted.
+/// as a copy of its value in reused memory, and only those that remain are converted. Rows that
+/// arrive in the order of an index mostly remain, and are converted at once.
 internal import Base
 internal import JSONBytes
 internal import QuerySyntax
@@ -15,8 +16,9 @@ struct BestRows {
     }
 
     private struct Slot {
-        /// The sorting columns, followed by the key and the value.
+        /// The sorting columns and the key, followed by the value unless there is an `output`.
         var content = GroupKey()
+        var output: Bytes?
         var key = 0..<0
         var version: UInt64 = 0
     }
@@ -27,10 +29,12 @@ struct BestRows {
     private static let spareBytes = 4 << 10
 
     private let order: [Query.Order]
-    private let outputs: [Query.Output]
+    private var writer: RowWriter
     private let selection: [Int]
     private let format: RowFormat
-    private let limit: Int
+    private var limit: Int
+    /// The bytes of rows that may still be converted as they enter.
+    private var earlyBytes = 0
     /// If `_key` is the first sorting column, the number of keys so far. It serves as their head,
     /// because they arrive in their order and usually begin alike.
     private var keyCount: Int128?
@@ -48,11 +52,23 @@ struct BestRows {
     private var orderBytes = 0
 
     init(_ query: Query, as format: RowFormat, limit: Int, isReverse: Bool) {
-        (order, outputs, selection) = (query.order, query.outputs, query.selection)
+        (order, selection) = (query.order, query.selection)
+        writer = RowWriter(query.outputs, as: .lines)
         self.format = format
         self.limit = limit
         (keyStep, after) = (isReverse ? -1 : 1, query.scope.after)
         if query.columns[order[0].column].source == .key { keyCount = 0 }
+    }
+
+    /// Must precede the rows.
+    mutating func expectOrder(limit: Int) {
+        (self.limit, earlyBytes) = (min(limit, self.limit), Limits.groupBytesPerQuery)
+    }
+
+    /// The `SortedRow.order` that a further row has to precede; nil while there is room.
+    var cutoff: Bytes? {
+        guard heap.count == limit, let worst = heap.first?.slot else { return nil }
+        return Bytes(slots[worst].content.bytes[..<slots[worst].key.upperBound])
     }
 
     // Hot path: every row that passes the conditions.
@@ -66,7 +82,7 @@ struct BestRows {
         let candidate = Candidate(head: head, slot: free)
         guard heap.count < limit || precedes(candidate, heap[0]) else { return }
         if head != .max { enteredCount += 1 }
-        slots[free].content.bytes += row.value
+        if earlyBytes <= 0 || !convertEarly(row) { slots[free].content.bytes += row.value }
         orderBytes += slots[free].key.upperBound
         if heap.count < limit {
             insert(candidate)
@@ -78,6 +94,36 @@ struct BestRows {
             replaceWorst(with: candidate)
         }
         guard orderBytes <= Limits.groupBytesPerQuery else { throw .sortedRowsTooLarge }
+    }
+
+    /// Returns false if the row fails, which counts only if it remains.
+    @inline(never)
+    private mutating func convertEarly(_ row: borrowing RowReader) -> Bool {
+        do throws(QueryFailure) {
+            let output = try Self.convert(
+                selection, of: row, as: format, by: &writer, within: earlyBytes)
+            earlyBytes -= output.count
+            slots[free].output = output
+            return true
+        } catch {
+            _ = writer.takeObject()
+            earlyBytes = 0
+            return false
+        }
+    }
+
+    /// Returns the `SortedRow.content` of a row.
+    private static func convert(
+        _ selection: [Int], of reader: borrowing RowReader, as format: RowFormat,
+        by writer: inout RowWriter, within room: Int
+    ) throws(QueryFailure) -> Bytes {
+        var row = SortedRow()
+        for index in selection.indices {
+            let cell = try reader.cell(selection[index])
+            if format == .arrow { row.append(cell) } else { writer.append(cell, at: index) }
+            guard row.content.count + writer.byteCount <= room else { throw .sortedRowsTooLarge }
+        }
+        return format == .arrow ? row.content : writer.takeObject()
     }
 
     private func head(of cell: Cell) -> Int128 {
@@ -98,6 +144,8 @@ struct BestRows {
     ) throws(QueryFailure) {
         let isSnug = slot.content.bytes.capacity <= 2 * row.value.count + spareBytes
         slot.content.bytes.removeAll(keepingCapacity: isSnug)
+        slot.content.bytes.reserveCapacity(order.count * GroupKey.numberCellCount + row.key.count)
+        slot.output = nil
         for index in order.indices {
             let cell = index == 0 ? first : try row.cell(order[index].column)
             slot.content.append(cell, isDescending: order[index].isDescending)
@@ -141,26 +189,25 @@ struct BestRows {
 
     /// Converts the selected columns of the remaining rows, from the best to the worst.
     func rows(readBy reader: RowReader) throws(QueryFailure) -> [SortedRow] {
-        var reader = reader
-        var writer = RowWriter(outputs, as: .lines)
+        var (reader, writer) = (reader, writer)
         var rows: [SortedRow] = []
+        rows.reserveCapacity(heap.count)
         var room = Limits.groupBytesPerQuery
         for candidate in heap.sorted(by: precedes) {
             let slot = slots[candidate.slot]
-            var row = SortedRow(order: Bytes(slot.content.bytes[..<slot.key.upperBound]))
-            try slot.content.bytes.lend { (content) throws(QueryFailure) in
-                let value = content.part(slot.key.upperBound..<content.count)
-                try reader.begin(key: content.part(slot.key), value: value, version: slot.version)
-                for (index, column) in selection.enumerated() {
-                    let cell = try reader.cell(column)
-                    if format == .arrow { row.append(cell) } else { writer.append(cell, at: index) }
-                    guard row.byteCount + writer.byteCount <= room else {
-                        throw .sortedRowsTooLarge
-                    }
+            var row = SortedRow(order: slot.content.bytes, content: slot.output ?? [])
+            if slot.output == nil {
+                row.order = Bytes(slot.content.bytes[..<slot.key.upperBound])
+                try slot.content.bytes.lend { (content) throws(QueryFailure) in
+                    let value = content.part(slot.key.upperBound..<content.count)
+                    try reader.begin(
+                        key: content.part(slot.key), value: value, version: slot.version)
+                    row.content = try Self.convert(
+                        selection, of: reader, as: format, by: &writer, within: room)
                 }
             }
-            if format != .arrow { row.content = writer.takeObject() }
             room -= row.byteCount
+            guard room >= 0 else { throw .sortedRowsTooLarge }
             rows.append(row)
         }
         return rows

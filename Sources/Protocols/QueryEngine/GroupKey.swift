@@ -15,10 +15,13 @@ struct GroupKey: Hashable, Sendable {
     private static let value: UInt8 = 1
     private static let null: UInt8 = 2
     private static let numberCount = 16
+    static let numberCellCount = 1 + numberCount
     /// The bytes that end a text.
     static let textEndCount = 2
     /// All keys whose first column is not NULL.
-    static var values: KeyRange { KeyRange(prefix: Key([value])) }
+    static let values = KeyRange(prefix: Key([value]))
+    /// All keys whose first column is NULL.
+    static let nulls = KeyRange(prefix: Key([null]))
 
     // An array would hash each byte separately.
     func hash(into hasher: inout Hasher) { bytes.withUnsafeBytes { hasher.combine(bytes: $0) } }
@@ -50,14 +53,18 @@ struct GroupKey: Hashable, Sendable {
         for index in start..<bytes.count { bytes[index] = ~bytes[index] }
     }
 
-    /// Removes the first value of a key, and returns it as it is encoded.
-    static func takeBytes(
-        _ type: ColumnType, isDescending: Bool, from key: inout ArraySlice<UInt8>
-    ) -> ArraySlice<UInt8> {
-        var rest = isDescending ? key.prefix(1) + key.dropFirst().map { ~$0 } : key
-        take(type, from: &rest) { _ in }
-        defer { key = key.suffix(rest.count) }
-        return key.dropLast(rest.count)
+    /// The size of the first value of a key. It is never above that of the key.
+    static func count(ofFirst key: UnsafeRawBufferPointer, hasBytes: Bool, isDescending: Bool)
+        -> Int
+    {
+        guard key.first == value else { return min(1, key.count) }
+        guard hasBytes else { return min(numberCellCount, key.count) }
+        let zero: UInt8 = isDescending ? 0xFF : 0
+        var offset = 1
+        while offset + 1 < key.count, key[offset] != zero || key[offset + 1] != zero {
+            offset += key[offset] == zero ? 2 : 1
+        }
+        return min(offset + textEndCount, key.count)
     }
 
     /// Removes the first value of a key.

@@ -134,6 +134,17 @@ package struct Groups: Sendable {
         }
     }
 
+    /// The minimum or maximum so far of a query with a `Query.extreme`, as a sorting column.
+    var cutoff: Bytes? {
+        guard let extreme = query.extreme, let state = all.first?.accumulators[0], state.count > 0
+        else { return nil }
+        var order = GroupKey()
+        state.withValue(of: query.columns[extreme.column].type) {
+            order.append($0, isDescending: extreme.isDescending)
+        }
+        return order.bytes
+    }
+
     package mutating func merge(_ step: QueryResult) throws(QueryFailure) {
         let types = aggregates.map(inputType)
         places.reserveCapacity(step.groups.count)

@@ -59,7 +59,7 @@ package final class IndexColumns: Hashable, Sendable {
         var text = QueryText()
         text.columns = columns.map { .init(name: $0.name, type: $0.type, path: $0.path) }
         query = try Query(text)
-        layout = RowReader.Layout(query)
+        layout = query.layout
         list = query.columns[columns.indices].firstIndex { $0.type == .json }
         declared = zip(columns, query.columns).map {
             IndexColumn(

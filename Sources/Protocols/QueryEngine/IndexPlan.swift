@@ -1,95 +1,106 @@
-/// The cells that the rows of a query can have in an index.
+/// The cells that the rows of a query can have in each column of an index.
 ///
-/// Conditions fix the leading columns, and may bound the next one. A plan may include too many
-/// cells, because all conditions still judge each row.
+/// A plan may include too many cells, because all conditions still judge each row.
 package import Base
 internal import JSONBytes
 internal import QuerySyntax
 
 package struct IndexPlan {
-    /// The cells of the fixed columns.
-    package private(set) var fixed = Bytes()
-    /// Whether the entries have the order of the sorted rows.
-    package private(set) var givesOrder = false
-    private var fixedCount = 0
-    private var bounding: [Condition] = []
+    package private(set) var columns: [CellRanges] = []
+    package private(set) var order: IndexOrder?
+    /// The leading columns whose cells are listed. A walk seeks by them and by the next column,
+    /// whereas later ones mostly filter.
+    private var listedCount = 0
+    /// Whether the column after those has a bound that usually excludes most rows.
+    private var isBounded = false
+    /// A bit for each condition that restricts the cells, and for each by which a walk seeks.
+    private var used: UInt64 = 0
+    private var sought: UInt64 = 0
     private let query: Query
     private let index: IndexColumns
 
-    package init(_ query: Query, _ index: IndexColumns) {
+    /// Returns nil if the query neither restricts nor sorts a column of the index.
+    /// - Parameter alternative: the place of a condition of `where_any` that is taken as true.
+    package init?(_ query: Query, _ index: IndexColumns, alternative: Int? = nil) {
         (self.query, self.index) = (query, index)
-        for (place, column) in index.declared.enumerated() {
-            let conditions = query.conditions.filter { reads($0.column, place) }
-            let cells = conditions.compactMap { $0.onlyCell(isDescending: column.isDescending) }
-            guard let cell = cells.first else {
-                bounding = conditions.filter(\.isBound)
-                break
+        let conditions =
+            alternative.map { query.conditions + [query.alternatives[$0]] } ?? query.conditions
+        columns.reserveCapacity(index.declared.count + 1)
+        for place in index.declared.indices {
+            var cells = CellRanges(
+                index.query.columns[place].type, isDescending: index.declared[place].isDescending)
+            for (number, condition) in conditions.enumerated()
+            where query.reads(condition.column, as: place, of: index) {
+                // A row has an entry for each element of its list, or else one for NULL.
+                if place == index.list, cells.isListed || condition.isWide { continue }
+                guard cells.restrict(by: condition) else { continue }
+                used |= 1 << number
+                guard place == listedCount, !condition.isWide else { continue }
+                sought |= 1 << number
+                isBounded = true
             }
-            fixed += cell
-            fixedCount += 1
+            if place == listedCount, cells.isListed {
+                (listedCount, isBounded) = (place + 1, false)
+            }
+            columns.append(cells)
         }
-        guard query.isSorted, !query.isGrouped else { return }
-        givesOrder = query.order.filter(decidesOrder).elementsEqual(
-            fixedCount..<index.declared.count
-        ) { reads($0.column, $1) && $0.isDescending == index.declared[$1].isDescending }
+        // A minimum of a fixed column needs any one row, but this index may not know of any.
+        order = IndexOrder(query, index, columns).flatMap {
+            sought == 0 && $0.needsNoColumn ? nil : $0
+        }
+        guard used != 0 || order != nil, alternative == nil || sought >> query.conditions.count != 0
+        else { return nil }
     }
 
-    /// Whether all columns are fixed, so that the entries are in the order of their keys.
-    package var isExact: Bool { fixedCount == index.declared.count }
+    /// Whether all columns are listed, so that the entries of each combination of cells are in the
+    /// order of their keys.
+    package var isListed: Bool { listedCount == columns.count }
+    /// Whether there is only one such combination.
+    package var isExact: Bool { columns.allSatisfy(\.isFixed) }
+    /// Whether a unique index has at most one row for it.
+    package var namesOneValue: Bool {
+        isExact && !columns.contains { $0.ranges.first == GroupKey.nulls }
+    }
+    /// Whether one forward walk gives the sorted rows in their order.
+    package var givesOrder: Bool {
+        guard let order, order.isComplete, !order.isBackwards, !query.isGrouped else {
+            return false
+        }
+        return columns[..<order.place].allSatisfy(\.isFixed)
+    }
+    /// Whether every row with these cells meets all conditions.
+    package var decidesAll: Bool {
+        used.nonzeroBitCount == query.conditions.count && query.alternatives.isEmpty
+            && index.list == nil
+    }
+    /// Whether it helps only if the data is unusual: if `ne` or `not_null` excludes most rows, or
+    /// if the first column has so few values that a walk can seek within each of them.
+    package var isDoubtful: Bool { sought == 0 && order == nil }
 
-    /// A plan with a higher rank is preferred.
-    package var rank: (Int, Int, Int) { (fixedCount, givesOrder ? 1 : 0, bounding.isEmpty ? 0 : 1) }
+    /// A plan with a higher rank is preferred, unless the entries show otherwise.
+    package var rank: (Int, Int, Int, Int) {
+        (isDoubtful ? 0 : 1, listedCount, order?.quality ?? 0, isBounded ? 1 : 0)
+    }
+
+    /// Whether another plan can pass no fewer entries, and stop no earlier.
+    package func makesNeedless(_ other: IndexPlan) -> Bool {
+        other.used & ~sought == 0 && other.order?.quality ?? 0 <= order?.quality ?? 0
+            && (isListed || !other.isListed || !query.stopsAtLimit)
+    }
 
     /// Why the index cannot serve the query, as a clause.
     package var obstacle: String? {
-        if let list = index.list, list >= fixedCount {
-            return "where needs contains for its list \(index.declared[list].name.cited), and eq "
-                + "for each column before that"
-        }
-        guard rank == (0, 0, 0) else { return nil }
-        return "where does not restrict its first column \(index.declared[0].name.cited) as "
-            + "\(index.declared[0].type), and order_by differs from its columns and directions"
+        guard let list = index.list, list >= listedCount else { return nil }
+        return "where needs contains for its list \(index.declared[list].name.cited), and eq "
+            + "for each column before that"
     }
+}
 
-    /// The cells that may follow the fixed ones, in ascending order.
-    package var bounds: [KeyRange] {
-        // A row whose cells exceed the limit is odd, so no entry has such cells.
-        guard fixed.count <= Limits.indexCellBytes else { return [] }
-        guard !bounding.isEmpty else { return [.all] }
-        let each = bounding.map { $0.cells(isDescending: index.declared[fixedCount].isDescending) }
-        let common = each.filter { $0.count == 1 }.reduce(KeyRange.all) { $0.intersection($1[0]) }
-        let listed = each.first { $0.count != 1 } ?? [.all]
-        return listed.map(common.intersection).filter { !$0.isEmpty }
-    }
-
-    /// The place of the previous page's last row, if the index gives the order.
-    package var after: (cells: Bytes, row: Key)? {
-        guard givesOrder, var rest = query.scope.after?[...] else { return nil }
-        var cells = fixed
-        for order in query.order {
-            let type = query.columns[order.column].type
-            let cell = GroupKey.takeBytes(type, isDescending: order.isDescending, from: &rest)
-            if decidesOrder(order) { cells += cell }
-        }
-        return (cells, Key(Bytes(rest)))
-    }
-
-    /// Whether a sorting column affects the order of the entries. A fixed column does not. Nor does
-    /// a final ascending `_key`, unless it may be NULL.
-    private func decidesOrder(_ order: Query.Order) -> Bool {
-        let column = query.columns[order.column]
-        guard column.source == .key else {
-            return !(0..<fixedCount).contains { reads(order.column, $0) }
-        }
-        return order != query.order.last || order.isDescending
-            || query.text.isInvalidNull && column.type != .bytes
-    }
-
-    /// Whether a column of the query has the member and the type of one of the index.
-    private func reads(_ column: Int, _ place: Int) -> Bool {
-        let (own, other) = (query.columns[column], index.query.columns[place])
-        return own.source == .member && own.type == other.type && own.member == other.member
-            && !query.text.columns[column].mayTrim
+extension IndexColumns {
+    /// The obstacle of a query without a plan, or with a doubtful one.
+    package var obstacleOfFirstColumn: String {
+        "where does not restrict its first column \(declared[0].name.cited) as "
+            + "\(declared[0].type), and order_by does not begin with it"
     }
 }
 
@@ -97,88 +108,31 @@ extension Query {
     /// Whether a step has to look at the indexes of its region.
     package var mayUseIndex: Bool {
         guard scope.origin != nil else { return false }
-        return text.index.map { $0 != QueryText.noIndex } ?? (isSorted || !conditions.isEmpty)
+        return namedIndex.map { $0 != QueryText.noIndex }
+            ?? (isSorted || !conditions.isEmpty || !alternatives.isEmpty || extreme != nil)
     }
 
-    /// False only if no step would choose the index. It is far cheaper than columns and a plan.
-    package func mayUse(index name: String, beginningWith first: IndexColumn) -> Bool {
-        if let named = text.index { return named == name }
-        let member = first.path ?? first.name
-        return conditions.contains { columns[$0.column].member.name == member }
-            || !isGrouped && order.contains { columns[$0.column].member.name == member }
-    }
+    /// Whether a scan may end before its range does.
+    package var stopsAtLimit: Bool { !isGrouped && (!isSorted || keyOrder != nil) }
+
+    package var alternativeCount: Int { alternatives.count }
 
     /// The keys of a condition `in` on `_key`, which serve a step better than any index.
     package var listedKeys: [Key]? {
-        guard scope.origin != nil, text.index == nil || !mayUseIndex else { return nil }
+        guard scope.origin != nil, namedIndex == nil || !mayUseIndex else { return nil }
         let list = conditions.first { $0.operation == .among && columns[$0.column].source == .key }
         return list?.texts.map { Key($0) }
+    }
+
+    /// Whether a column has the member and the type of one of an index.
+    func reads(_ column: Int, as place: Int, of index: IndexColumns) -> Bool {
+        let (own, other) = (columns[column], index.query.columns[place])
+        return own.source == .member && own.type == other.type
+            && Key(own.path ?? own.name) == Key(other.path ?? other.name)
+            && own.isNested == other.isNested && !text.columns[column].mayTrim
     }
 }
 
 extension Query.Column {
-    fileprivate var member: (name: Bytes, isNested: Bool) {
-        (path ?? name, path?.contains(PathReader.dot) == true)
-    }
-}
-
-extension Condition {
-    fileprivate var isBound: Bool {
-        switch operation {
-        case .less, .atMost, .greater, .atLeast, .prefix, .among: true
-        case .equal, .notEqual, .isNull, .notNull, .contains: false
-        }
-    }
-
-    private var constantCount: Int { numbers.count + texts.count }
-
-    /// The cell under which an index has every row that meets the condition, if there is one.
-    fileprivate func onlyCell(isDescending: Bool) -> Bytes? {
-        var key = GroupKey()
-        if operation == .isNull {
-            key.append(.null)
-        } else if let element = containment?.element {
-            element.withUnsafeBytes { key.append(element: $0) }
-        } else {
-            let isEquality = operation == .equal || operation == .among && constantCount == 1
-            return isEquality ? cell(0, isDescending).bytes : nil
-        }
-        return key.bytes
-    }
-
-    /// The cells that meet a bound, in ascending order.
-    fileprivate func cells(isDescending: Bool) -> [KeyRange] {
-        guard operation != .among else {
-            let distinct = Set((0..<constantCount).map { cell($0, isDescending) })
-            return distinct.sorted().map(KeyRange.init(prefix:))
-        }
-        let constant = cell(0, isDescending)
-        guard operation != .prefix else {
-            return [KeyRange(prefix: Key(constant.bytes.dropLast(GroupKey.textEndCount)))]
-        }
-        let isUpper = operation == .less || operation == .atMost
-        // A constant such as 0.5 gets the cell of 0. That cell is within an upper bound of 0.5, and
-        // outside a lower one.
-        let isIncluded =
-            numbers.first?.isExact == false
-            ? isUpper : operation == .atMost || operation == .atLeast
-        let beyond = constant.prefixSuccessor ?? constant
-        var cells = GroupKey.values
-        if isUpper == isDescending {
-            cells.start = isIncluded ? constant : beyond
-        } else {
-            cells.end = isIncluded ? beyond : constant
-        }
-        return [cells]
-    }
-
-    private func cell(_ constant: Int, _ isDescending: Bool) -> Key {
-        var key = GroupKey()
-        if texts.isEmpty {
-            key.append(.number(numbers[constant].floor), isDescending: isDescending)
-        } else {
-            texts[constant].withUnsafeBytes { key.append(.bytes($0), isDescending: isDescending) }
-        }
-        return Key(key.bytes)
-    }
+    fileprivate var isNested: Bool { path?.contains(PathReader.dot) == true }
 }

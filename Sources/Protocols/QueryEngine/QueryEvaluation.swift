@@ -1,7 +1,7 @@
 /// Evaluates a query over the keys and values of one step.
 ///
 /// Unsorted rows, and rows that are sorted by `_key`, must arrive in the order of the keys.
-internal import Base
+package import Base
 internal import QuerySyntax
 
 package struct QueryEvaluation {
@@ -23,6 +23,8 @@ package struct QueryEvaluation {
     private var progress = QueryResult()
     /// The rows that have met the conditions.
     package private(set) var matchedCount = 0
+    /// The key of the first of them.
+    package private(set) var firstMatch: Key?
 
     /// - Parameter outputLimit: the bytes of rows after which the step ends. One row may exceed it.
     package init(
@@ -49,6 +51,13 @@ package struct QueryEvaluation {
     package var excludedCount: Int { progress.scannedCount - matchedCount }
     package var hasFailed: Bool { progress.failure != nil }
 
+    /// Tells a new evaluation that its rows will come roughly from best to worst, and that only
+    /// this many are wanted.
+    package mutating func expectOrder(limit: Int) { best?.expectOrder(limit: limit) }
+
+    /// The place in the order that a row has to precede to change the result; nil if any row may.
+    package var cutoff: Bytes? { best?.cutoff ?? groups.cutoff }
+
     /// Whether the step ends before the next row.
     @inline(__always)
     package var isFull: Bool {
@@ -74,6 +83,7 @@ package struct QueryEvaluation {
                 guard conditions[index].holds(for: cell) else { return true }
             }
             if !alternatives.isEmpty, try !hasTrueAlternative() { return true }
+            if matchedCount == 0 { firstMatch = Key(Bytes(key)) }
             matchedCount &+= 1
             if isGrouped {
                 try groups.add(row)

@@ -33,27 +33,21 @@ package struct QueryStep: Hashable, Sendable {
         }
     }
 
-    /// Whether `ProgramLevel.release3` lacks a part of it. That release would ignore a path, and
-    /// return NULL.
-    package var needsRelease4: Bool {
+    /// The first program that understands all of it.
+    package var level: ProgramLevel {
         switch work {
-        case .evaluate(let query, _, _): query.needsRelease4
-        case .divide: false
-        case .listColumns: true
+        case .evaluate(let query, _, _): query.level
+        case .divide: .release3
+        case .listColumns: .release4
         }
     }
 
-    /// Whether `ProgramLevel.release4` lacks a part of it.
-    ///
-    /// History: (1) A leader of that release skips the unknown `where_any` or `order_by`. (2) The
-    /// client gets rows that it has excluded, or none.
-    package var needsRelease5: Bool {
-        if case .evaluate(let query, _, _) = work { query.needsRelease5 } else { false }
-    }
-
-    /// Whether a leader of `ProgramLevel.release6` would refuse it, or return other rows.
-    package var needsRelease7: Bool {
-        if case .evaluate(let query, _, _) = work { query.needsRelease7 } else { false }
+    /// Whether it is worth a try on an event loop, where it gets `Limits.looksOfInlineQuery`.
+    package var mayBeSmall: Bool {
+        guard case .evaluate(let query, _, let limit) = work, query.mayUseIndex,
+            query.scope.position == nil, byteCount <= Limits.inlineQueryBytes
+        else { return false }
+        return !query.isSorted || query.scope.rowsAtFirst ?? limit ?? 0 < Limits.looksOfInlineQuery
     }
 
     /// An estimate of its memory in a gateway, where the text is kept as written and as checked.
@@ -62,12 +56,14 @@ package struct QueryStep: Hashable, Sendable {
         guard case .evaluate(let query, _, _) = work else {
             return bytesPerRequest + range.byteCount
         }
-        let constants = (query.text.conditions + query.text.alternatives).lazy.flatMap(\.constants)
-        let terms = query.text.columns.count + query.outputs.count
-        let fixed = bytesPerRequest + range.byteCount + (query.scope.after?.count ?? 0)
-        return constants.reduce(fixed + terms * bytesPerTerm) {
-            $0 + 2 * $1.count + bytesPerConstant
+        let text = query.text
+        var count = bytesPerRequest + range.byteCount + (query.scope.after?.count ?? 0)
+        for each in text.alternatives.isEmpty
+            ? text.conditions : text.conditions + text.alternatives
+        {
+            for constant in each.constants { count += 2 * constant.count + bytesPerConstant }
         }
+        return count + (text.columns.count + query.outputs.count) * bytesPerTerm
     }
 
     /// Whether no key has to be read. HEAD asks for no rows, and so only learns the version.
@@ -156,6 +152,10 @@ package struct QueryResult: Hashable, Sendable {
     package var position: Bytes?
     /// Whether the section of the step's position is gone, so that the query has to begin again.
     package var isPositionLost = false
+    /// Set if the step has stopped at `QueryScope.rowsAtFirst`: the work that it has taken.
+    package var looksUntilCut: Int?
+    /// The id of a unique index in which the step has found a row by all its columns.
+    package var uniqueIndex: UInt64?
     /// The `SortedRow.order` that ends a full sorted page. Only a gateway sets it.
     package var lastOrder: Bytes?
     /// The progress of a short read that has paused. The result then contains nothing else.

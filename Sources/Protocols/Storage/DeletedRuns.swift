@@ -1,4 +1,5 @@
-/// The long runs of deleted versioned keys that scans have found, so that later scans skip them.
+/// The long runs of deleted versioned keys, and of replaced entries of indexes, that scans have
+/// found, so that later scans skip them.
 ///
 /// A deleted key remains a record for as long as the history, and a queue has all its finished jobs
 /// in front of the first open one. An engine tells this table of each write before it happens, so
@@ -9,12 +10,13 @@
 /// the run is only *watched* for writes, and the report of a later view confirms it.
 package import Base
 
-/// Stored keys among which the newest record of every group is a deletion or an expiry record.
+/// Stored keys among which the newest record of every group is a deletion or an expiry record, or
+/// entries of an index whose rows all have later versions.
 package struct DeletedRun: Hashable, Sendable {
     /// Both lie between two groups.
     package var start: Key
     package var end: Key
-    /// No record in the run is newer.
+    /// Reads at this version and at later ones find nothing in the run.
     package var version: UInt64
 
     package init(start: Key, end: Key, version: UInt64) {
@@ -57,6 +59,10 @@ package struct DeletedRuns: Sendable {
         }
     }
 
+    /// The first byte of the entries of indexes. Frozen.
+    package static let entryPrefix: UInt8 = 0x69
+    private static let entries = KeyRange(prefix: Key([entryPrefix]))
+
     /// The number of records from which on a scan reports a run.
     package let recordsPerRun: Int
     /// Incremented before and after each write of versions, so it is odd during one. A view has the
@@ -72,6 +78,8 @@ package struct DeletedRuns: Sendable {
     }
 
     package var count: Int { pieces.count }
+    /// Whether a run that saves only one seek would displace no longer one.
+    package var hasSpareRoom: Bool { count < Limits.deletedRuns / 2 }
 
     // MARK: Writes
 
@@ -80,10 +88,15 @@ package struct DeletedRuns: Sendable {
         batch.operations.contains { operation in
             guard operation.family == .raw else { return false }
             if operation.kind == .deleteRange {
-                return batch.range(of: operation).overlaps(VersionGroup.all)
+                let range = batch.range(of: operation)
+                return range.overlaps(VersionGroup.all) || range.overlaps(entries)
             }
-            return batch.arena[operation.key].first == VersionGroup.prefix
+            return hasRuns(batch.arena[operation.key].first)
         }
+    }
+
+    private static func hasRuns(_ firstByte: UInt8?) -> Bool {
+        firstByte == VersionGroup.prefix || firstByte == entryPrefix
     }
 
     /// A single deletion leaves a run intact, because the cleanup removes the newest record of a
@@ -100,7 +113,7 @@ package struct DeletedRuns: Sendable {
             for operation in batch.operations where operation.family == .raw {
                 let key = UnsafeRawBufferPointer(rebasing: arena[operation.key])
                 switch operation.kind {
-                case .put where key.first == VersionGroup.prefix: note(VersionGroup.shared(by: key))
+                case .put where Self.hasRuns(key.first): note(VersionGroup.shared(by: key))
                 case .put, .delete: break
                 case .deleteRange:
                     let range = batch.range(of: operation)

@@ -195,11 +195,3 @@ extension Transaction.Comparison {
         }
     }
 }
-
-extension QueryStep {
-    @inline(never)
-    fileprivate var level: ProgramLevel {
-        if needsRelease7 { return .release7 }
-        return needsRelease5 ? .release5 : needsRelease4 ? .release4 : .release3
-    }
-}

@@ -93,6 +93,8 @@ import Transactions
         (queries[1].scope.origin, queries[6].scope.after, queries[7].scope.position) = (
             .all, [2], []
         )
+        (queries[1].scope.rowsAtFirst, queries[1].scope.spentLooks) = (2, 9)
+        queries[1].scope.likelyIndex = "i"
         (queries[8].scope.share.number, queries[8].scope.share.count) = (3, 4)
         let commands = queries.map {
             let step = QueryStep(.evaluate($0, .lines, limit: nil), over: .all)
@@ -113,6 +115,7 @@ import Transactions
         (state.count, state.number, state.carry, state.bytes) = (2, .min + 5, -1, [0])
         var full = QueryResult()
         (full.scannedCount, full.page, full.next) = (7, RowPage(rowCount: 1, bytes: [2]), Key([3]))
+        (full.looksUntilCut, full.uniqueIndex) = (0, 5)
         full.groups = [Group(key: [], accumulators: [Accumulator(), state])]
         full.ranges = [
             SizedRange(.all, byteCount: 0), SizedRange(.init(only: Key([1])), byteCount: 9),

@@ -14,6 +14,8 @@ private struct Run {
     private var map = RegionMap()
     private(set) var steps: [QueryStep] = []
     private(set) var mostInFlight = 0
+    /// What region 1 tells of an index.
+    var declared: DeclaredIndex?
 
     init(
         _ aggregates: String = "", by groups: String = "", order: String = "", limit: Int? = nil,
@@ -53,6 +55,11 @@ private struct Run {
             while let part = run.nextPart(by: map) { parts.append(part) }
             mostInFlight = max(mostInFlight, parts.count)
             for part in parts.reversed() {
+                if case .index(.table(.show("i"))) = part.commands[0] {
+                    let outcome = declared.map { Outcome.index(.table(.done, [$0])) }
+                    run.receive([outcome ?? .refused(.noLeader)], of: part, isReturned: false)
+                    continue
+                }
                 guard case .transaction(let read) = part.commands[0], let step = read.query else {
                     return nil
                 }
@@ -113,6 +120,48 @@ private func rows(_ numbers: Int...) -> Bytes {
         #expect(run.mostInFlight == (index == nil ? 1 : Limits.indexedStepsAtOnce))
         #expect(run.steps.count == 20)
         #expect(run.steps.allSatisfy { $0.scope?.origin?.end == Key([20]) })
+    }
+
+    /// The query reads at version 9, and its step has used the index with the id 1.
+    @Test(
+        arguments: [
+            (1, DeclaredIndex.Stage.ready, 9, true), (1, .ready, 10, false), (2, .ready, 5, false),
+            (1, .violated, 5, false), (1, .checking, 5, false), (1, .removing, 5, false),
+            (1, nil, 5, false),
+        ] as [(UInt64, DeclaredIndex.Stage?, UInt64, Bool)])
+    func aLookupEndsAtItsRowIfTheIndexWasReady(
+        id: UInt64, stage: DeclaredIndex.Stage?, since: UInt64, ends: Bool
+    ) throws {
+        var run = try Run()
+        var index = DeclaredIndex(
+            try IndexDefinition(
+                id: Timestamp(rawValue: id), name: "i", prefix: .least,
+                columns: [IndexColumn(name: [0x6E], type: "int64")], isUnique: true))
+        (index.stage, index.since) = (stage ?? .ready, Timestamp(rawValue: since))
+        run.declared = stage == nil ? nil : index
+        let result = run.result { step in
+            var found = step.evaluate([31, 175])
+            if found.page.rowCount > 0 { found.uniqueIndex = 1 }
+            return found
+        }
+        #expect(result?.page.bytes == (ends ? rows(31) : rows(31, 175)) && result?.next == nil)
+        #expect(run.steps.count == (ends ? 4 : 20))
+    }
+
+    @Test func onlyARegionWhoseLastRowIsOnThePageIsAskedAgain() throws {
+        var run = try Run(order: "n.desc", limit: 10)
+        let result = run.result { step in
+            var found = step.evaluate([199, 198, 197, 196, 195, 194, 185, 184, 183, 182, 181, 5, 4])
+            guard let few = step.scope?.rowsAtFirst, found.sortedRows.count >= few else {
+                return found
+            }
+            (found.sortedRows, found.looksUntilCut) = (Array(found.sortedRows.prefix(few)), 7)
+            return found
+        }
+        #expect(result?.page.bytes == rows(199, 198, 197, 196, 195, 194, 185, 184, 183, 182))
+        #expect(run.steps.prefix(20).allSatisfy { $0.scope?.rowsAtFirst == 1 })
+        #expect(run.steps.dropFirst(20).allSatisfy { $0.scope?.spentLooks == 7 })
+        #expect(run.steps.dropFirst(20).map(\.region).sorted() == [0, 18, 19])
     }
 
     @Test(arguments: [(RowFormat.elements, 3), (.arrow, 9)])
@@ -188,7 +237,7 @@ private func rows(_ numbers: Int...) -> Bytes {
         var run = try Run(by: "n", order: "n", limit: 3)
         var failed = QueryResult()
         failed.failure = .tooManyGroups
-        let result = run.result { isOutdated && $0.needsRelease7 ? nil : failed }
+        let result = run.result { isOutdated && $0.level >= .release7 ? nil : failed }
         #expect(result?.failure == .tooManyGroups)
     }
 }

@@ -59,6 +59,7 @@ private struct Cluster {
             .transaction(Transaction(then: [.query(.init(work, over: range))]))
         ])
         var inFlight: [CrossRegionRun.Part] = []
+        stepCount = 0
         for _ in 0..<1_000 where run.outcomes == nil {
             while let part = run.nextPart(by: map) { inFlight.append(part) }
             mostInFlight = max(mostInFlight, inFlight.count)
@@ -80,7 +81,7 @@ private struct Cluster {
         var limits = RuleLimits()
         limits.versionsPerQueryStep = versionsPerStep
         let engineRead = EngineRead.atVersion(read, Self.version)
-        #expect(engineRead.isQueryStep == (read.asOf == .version(Self.version)))
+        #expect(read.asOf == (stepCount == 0 ? .latest : .version(Self.version)))
         stepCount += 1
         return try #require(try engineRead.run(on: engine, at: .never, tier: .disk, limits: limits))
     }

@@ -73,6 +73,14 @@ struct ConversionTests {
         #expect(dayCount == 146_097)
     }
 
+    @Test func theWholeValueKeepsHalfAnEmoji() throws {
+        var text = QueryText()
+        text.selection = [Bytes("_value".utf8)]
+        let values = [#"{ "a": "\u0041", "b": "\ud83d" }"#, #"{"a":[1,"b c"]}"#, #"{"a":[1, 2]}"#]
+        let compact = [#"{"a":"A","b":"\ud83d"}"#, values[1], #"{"a":[1,2]}"#]
+        #expect(try rows(Query(text), values) == compact.map { #"{"_value":\#($0)}"# })
+    }
+
     @Test func theLastOfEqualMembersCountsHoweverItIsSpelt() throws {
         let value = #"{"a":"x","n":{"a":3},"\u0061":2,"\ud800":1}"#
         #expect(try rows(query("a:int64"), [value, "{}"]) == [#"{"a":2}"#, #"{"a":null}"#])

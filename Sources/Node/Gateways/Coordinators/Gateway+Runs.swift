@@ -35,6 +35,7 @@ extension Gateway {
             var options = CrossRegionRun.ReadOptions(hasOracle: routing.leader(of: .first) == .here)
             options.checksNamedVersions = rules.checksNamedVersions
             options.joinsInOrder = rules.joinsPiecesInOrder
+            options.stepsGetVersions = !routing.levels.hasStore(below: .release8)
             var run = run
             if run[0].isQuery, let caller = requests[handle]?.context.caller {
                 run[0].confineOrigin(to: caller)

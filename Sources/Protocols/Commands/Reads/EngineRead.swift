@@ -2,6 +2,7 @@
 /// is in memory, otherwise on a reader thread, and returns the same result on every engine.
 package import Base
 internal import QueryEngine
+internal import QuerySyntax
 package import Raw
 internal import Replication
 package import Storage
@@ -64,6 +65,20 @@ package enum EngineRead: Hashable, Sendable {
         return query.mayUseIndex
     }
 
+    /// What an event loop tries for a read at a version; nil if that is long from its start. Only a
+    /// query is `bounded`, because its size shows while it runs.
+    package init?(inline read: Transaction, at version: Timestamp, entriesMax: Int) {
+        guard read.comparisons.isEmpty, read.then.count <= 1 else { return nil }
+        self = .atVersion(read, version)
+        switch read.then.first {
+        case nil: break
+        case .scan(let scan) where scan.limit <= entriesMax && scan.delimiter == nil: break
+        case .query(let step) where step.mayBeSmall:
+            self = .bounded(self, looks: Limits.looksOfInlineQuery)
+        default: return nil
+        }
+    }
+
     /// The read that continues a step of a query; nil unless it has paused with this outcome.
     package func continued(after outcome: Outcome) -> EngineRead? {
         guard case .transaction(let found) = outcome,
@@ -88,18 +103,20 @@ package enum EngineRead: Hashable, Sendable {
         on engine: any KeyValueEngine, _ view: (any EngineView)? = nil, at time: ReadTime,
         tier: ReadTier, limits: RuleLimits = RuleLimits(), isWanted: () -> Bool = { true }
     ) throws(StorageError) -> Outcome? {
+        if case .bounded(let read, var looks) = self {
+            let outcome = try read.run(on: engine, view, at: time, tier: tier, limits: limits) {
+                looks -= 1
+                return isWanted() && looks >= 0
+            }
+            return looks < 0 ? .refused(.tooMuchWork) : outcome
+        }
         guard isWanted() else { return .refused(.deadlineExceeded) }
         if time.mayBeClosed {
             return try runUnlessClosed(
                 on: engine, view, at: time, tier: tier, limits: limits, isWanted: isWanted)
         }
         switch self {
-        case .bounded(let read, var looks):
-            let outcome = try read.run(on: engine, view, at: time, tier: tier, limits: limits) {
-                looks -= 1
-                return isWanted() && looks >= 0
-            }
-            return looks < 0 ? .refused(.tooMuchWork) : outcome
+        case .bounded: fatalError("a bounded read is unwrapped above")
         case .marks:
             let record = try DeletionRecord(of: time.group, in: view ?? engine.latest, tier: tier)
             return record.map { .rangeDeletion(.marks($0.marks)) }
@@ -120,9 +137,10 @@ package enum EngineRead: Hashable, Sendable {
         case .newest(let key):
             return try EngineRead.newest(key, engine, view, at: time, tier: tier, isWanted)
         case .atVersion(let transaction, let version):
+            var records = time.group.records
+            records.known = time.sections
             return try EngineRead.atVersion(
-                transaction, version, view ?? engine.view(), tier: tier, time.group.records,
-                limits, isWanted)
+                transaction, version, view ?? engine.view(), tier: tier, records, limits, isWanted)
         case .onReplica(let read):
             return try read.run(
                 on: view ?? engine.view(), of: time.group, tier: tier, limits: limits, isWanted)

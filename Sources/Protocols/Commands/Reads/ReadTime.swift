@@ -8,6 +8,7 @@ package import Base
 package import Raft
 package import Replication
 internal import Storage
+package import Transactions
 
 package struct ReadTime: Hashable, Sendable {
     package enum Rule: Hashable, Sendable {
@@ -30,6 +31,8 @@ package struct ReadTime: Hashable, Sendable {
     package var group: GroupID
     /// Whether the region may have a `DeletionIntent`, which the read then has to look for.
     package var mayBeClosed = false
+    /// The sections that the leader has at that time.
+    package var sections: KnownSections?
 
     /// For known bugs: no value ever expires.
     package static let never = ReadTime(WallTime(milliseconds: 0), .never)

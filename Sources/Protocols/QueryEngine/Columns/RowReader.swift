@@ -15,18 +15,18 @@ struct RowReader {
         var row = 0
     }
 
-    /// The part of a reader that depends only on the query. An index keeps its layout, because each
-    /// write needs a reader.
+    /// The part of a reader that depends only on the query.
     struct Layout: Sendable {
         fileprivate let slots: [Slot]
         fileprivate let members: MemberTable
         fileprivate let paths: PathReader?
         fileprivate let trimmedPaths: PathReader?
-        fileprivate let usedMembers: [Int]
+        let usedMembers: [Int]
         fileprivate let usesWholeValue: Bool
+        fileprivate let usesJSON: Bool
         fileprivate let isInvalidNull: Bool
 
-        init(_ query: Query) {
+        init(_ query: CheckedQuery) {
             slots = query.columns.map { Slot(type: $0.type, source: $0.source) }
             let used = query.usedMembers
             let plain = used.filter { query.columns[$0].path == nil }
@@ -39,6 +39,7 @@ struct RowReader {
                 })
             usedMembers = used
             usesWholeValue = query.usesWholeValue
+            usesJSON = usesWholeValue || used.contains { query.columns[$0].type == .json }
             isInvalidNull = query.text.isInvalidNull
         }
     }
@@ -51,15 +52,18 @@ struct RowReader {
     private var trimmedPaths: PathReader?
     private let needsMembers: Bool
     private let usesWholeValue: Bool
+    private let usesJSON: Bool
     private let isInvalidNull: Bool
     private let scratch = Scratch()
 
     private var row = 0
+    /// Whether the value is known to have no white space and no escape.
+    private var isCompact = false
     private(set) var key = UnsafeRawBufferPointer(start: nil, count: 0)
     private(set) var value = UnsafeRawBufferPointer(start: nil, count: 0)
     private(set) var version: UInt64 = 0
 
-    init(_ query: Query) { self.init(Layout(query)) }
+    init(_ query: Query) { self.init(query.layout) }
 
     // Hot path: every write under an index.
     @inline(__always)
@@ -67,6 +71,7 @@ struct RowReader {
         (slots, members, usedMembers) = (layout.slots, layout.members, layout.usedMembers)
         (paths, trimmedPaths) = (layout.paths, layout.trimmedPaths)
         (usesWholeValue, isInvalidNull) = (layout.usesWholeValue, layout.isInvalidNull)
+        usesJSON = layout.usesJSON
         needsMembers = !layout.usedMembers.isEmpty || layout.usesWholeValue
     }
 
@@ -81,14 +86,8 @@ struct RowReader {
         (self.key, self.value, self.version) = (key, value, version)
         row += 1
         guard needsMembers else { return }
-        let isObject = JSONScanner(value)?.forEachMember { name, token in
-            let content = UnsafeRawBufferPointer(
-                start: value.baseAddress?.advanced(by: name.start &+ 1),
-                count: name.end &- name.start &- 2)
-            guard name.hasEscapes || members.mayHave(content) else { return }
-            note(token, named: content, hasEscapes: name.hasEscapes)
-        }
-        guard isObject != true else {
+        isCompact = usesJSON && noteCompactMembers()
+        guard !isCompact, !noteMembers(by: JSONScanner(value)) else {
             if paths != nil { followPaths() }
             if trimmedPaths != nil { followTrimmedPaths() }
             if usesWholeValue { noteWholeValue() }
@@ -96,6 +95,24 @@ struct RowReader {
         }
         guard isInvalidNull else { throw .mismatch(Key(Bytes(key)), column: nil, shown: []) }
         row += 1
+    }
+
+    /// Returns false unless the scanner finds one object.
+    @inline(__always)
+    private mutating func noteMembers(by scanner: JSONScanner?) -> Bool {
+        let isObject = scanner?.forEachMember { name, token in
+            let content = UnsafeRawBufferPointer(
+                start: value.baseAddress?.advanced(by: name.start &+ 1),
+                count: name.end &- name.start &- 2)
+            guard name.hasEscapes || members.mayHave(content) else { return }
+            note(token, named: content, hasEscapes: name.hasEscapes)
+        }
+        return isObject == true
+    }
+
+    @inline(never)
+    private mutating func noteCompactMembers() -> Bool {
+        noteMembers(by: JSONScanner(value)?.onlyCompact)
     }
 
     /// `_value` is the last column.
@@ -169,8 +186,10 @@ struct RowReader {
         _ text: UnsafeRawBufferPointer, hasEscapes: Bool, to type: ColumnType
     ) -> Cell? {
         if case .json = type {
-            guard hasEscapes else { return .bytes(text) }
-            return JSONStrings.compact(text).map { .bytes(scratch.keep($0)) }
+            guard hasEscapes, !isCompact else { return .bytes(text) }
+            let (json, isText) = JSONStrings.compact(text)
+            // `_value` passes on whatever is stored, also half of a surrogate pair.
+            return isText || text.count == value.count ? .bytes(scratch.keep(json)) : nil
         }
         switch text[0] {
         case UInt8(ascii: "\""):
@@ -234,7 +253,7 @@ extension Double {
 
 /// Holds the bytes of a cell that are not in the stored value, such as text without its escapes.
 private final class Scratch {
-    private var buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 256, alignment: 1)
+    private var buffer = UnsafeMutableRawBufferPointer(start: nil, count: 0)
 
     deinit { buffer.deallocate() }
 

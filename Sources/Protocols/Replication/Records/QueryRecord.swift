@@ -34,6 +34,9 @@ package enum QueryRecord {
         bytes.appendField(3, optionalBytes: scope.position)
         bytes.appendField(4, varint: UInt64(scope.share.number))
         bytes.appendField(5, varint: UInt64(scope.share.count - 1))
+        bytes.appendField(6, varint: UInt64(scope.rowsAtFirst ?? 0))
+        bytes.appendField(7, varint: UInt64(scope.spentLooks))
+        bytes.appendField(8, optionalBytes: scope.likelyIndex.map { Bytes($0.utf8) })
     }
 
     private static func scope(_ reader: WireReader) throws(DecodeError) -> QueryScope {
@@ -46,6 +49,9 @@ package enum QueryRecord {
             case 3: scope.position = try reader.copied(field)
             case 4: scope.share.number = try reader.count(field)
             case 5: scope.share.count = try reader.count(field) + 1
+            case 6: scope.rowsAtFirst = max(1, try reader.count(field))
+            case 7: scope.spentLooks = try reader.count(field)
+            case 8: scope.likelyIndex = try reader.text(field)
             default: try reader.skip(field)
             }
         }
@@ -212,6 +218,8 @@ extension QueryRecord {
             if case .indexUnusable(let reason)? = result.failure {
                 bytes.appendField(21, optionalBytes: Bytes(reason.utf8))
             }
+            bytes.appendField(22, optionalVarint: result.looksUntilCut.map { UInt64($0) })
+            bytes.appendField(23, optionalVarint: result.uniqueIndex)
         }
     }
 
@@ -264,6 +272,8 @@ extension QueryRecord {
             case 19: result.position = try reader.copied(field)
             case 20: result.isPositionLost = try reader.bool(field)
             case 21: result.failure = .indexUnusable(reason: try reader.text(field))
+            case 22: result.looksUntilCut = try reader.count(field)
+            case 23: result.uniqueIndex = try reader.varint(field)
             default: try reader.skip(field)
             }
         }

@@ -120,6 +120,15 @@ package struct RegionMap: Sendable {
         return place(of: range.start)...last
     }
 
+    /// The number of regions that overlap a range which is not empty.
+    package func count(of range: KeyRange) -> Int {
+        let found = places(of: range)
+        let (first, last) = (found.lowerBound, found.upperBound)
+        return pages[first.page..<last.page].reduce(last.offset - first.offset + 1) {
+            $0 + $1.count
+        }
+    }
+
     package func regions(at places: ClosedRange<Place>) -> some Sequence<RegionDescriptor> {
         sequence(first: places.lowerBound) { $0 < places.upperBound ? place(after: $0) : nil }
             .lazy.map { self[$0] }

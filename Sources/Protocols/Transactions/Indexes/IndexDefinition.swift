@@ -82,10 +82,6 @@ struct UncheckedDefinition {
         try cursor.expectEnd()
     }
 
-    func isUseless(for query: Query) -> Bool {
-        columns.first.map { query.mayUse(index: name, beginningWith: $0) } == false
-    }
-
     func checked() throws(DecodeError) -> IndexDefinition {
         do throws(QueryMistake) {
             return try IndexDefinition(

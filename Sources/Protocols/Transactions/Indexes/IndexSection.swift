@@ -32,7 +32,7 @@ package struct IndexEntry {
 
 package struct IndexSection: Hashable, Sendable {
     /// The first byte of all entries.
-    package static let space: UInt8 = 0x69
+    package static let space = DeletedRuns.entryPrefix
     /// What an odd value has in the place of its cells. It sorts before all real cells.
     package static let oddCells: Bytes = [0]
     private static let recordCount = 3

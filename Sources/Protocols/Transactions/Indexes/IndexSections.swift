@@ -1,7 +1,6 @@
 /// All sections of a region. They are one of its own records, so that a query finds them with one
 /// read. A region that has never had an index has no record. Frozen.
 package import Base
-package import QueryEngine
 package import Storage
 
 package struct IndexSections: Hashable, Sendable {
@@ -49,26 +48,32 @@ package struct IndexSections: Hashable, Sendable {
     // MARK: The record
 
     /// Reads the sections that have some of these keys; nil if memory does not have the record.
-    /// - Parameter query: leaves out the sections that are of no use for it.
-    package init?(
-        of records: RegionRecords, overlapping keys: KeyRange = .all, for query: Query? = nil,
-        in view: any EngineView, tier: ReadTier
+    init?(
+        of records: RegionRecords, overlapping keys: KeyRange, in view: any EngineView,
+        tier: ReadTier
     ) throws(StorageError) {
         let found = try view.get(.raw, records.sectionsKey, tier: tier)
         guard found != .notCached else { return nil }
-        try self.init(found, overlapping: keys, for: query)
+        guard let known = records.known, case .found(let record) = found,
+            Key(record) == known.record
+        else {
+            try self.init(found, overlapping: keys)
+            return
+        }
+        self = known.sections
+        if all.indices.contains(where: { !all[$0].keys.overlaps(keys) }) {
+            all.removeAll { !$0.keys.overlaps(keys) }
+        }
     }
 
     /// - Parameter found: the result of a read that may use the disk.
-    package init(
-        _ found: Lookup, overlapping keys: KeyRange = .all, for query: Query? = nil
-    ) throws(StorageError) {
+    package init(_ found: Lookup, overlapping keys: KeyRange = .all) throws(StorageError) {
         invariant(found != .notCached, "unknown sections are not taken for none")
         switch found {
         case .missing, .notCached: self.init()
         case .found(let record):
             do throws(DecodeError) {
-                try self.init(decoding: record, overlapping: keys, for: query)
+                try self.init(decoding: record, overlapping: keys)
             } catch {
                 throw .corrupt("the sections of a region's indexes: \(error)")
             }
@@ -106,9 +111,7 @@ package struct IndexSections: Hashable, Sendable {
         return SystemSpace.record(bytes)
     }
 
-    package init(
-        decoding record: Bytes, overlapping wanted: KeyRange = .all, for query: Query? = nil
-    ) throws(DecodeError) {
+    package init(decoding record: Bytes, overlapping wanted: KeyRange = .all) throws(DecodeError) {
         var cursor = ByteCursor(try SystemSpace.content(of: record))
         revision = Timestamp(rawValue: try cursor.readUInt64())
         border = try cursor.readOptionalKey()
@@ -126,15 +129,27 @@ package struct IndexSections: Hashable, Sendable {
                     end: end, byteCount: cursor.readVarint(), passedBytes: cursor.readVarint())
             }
             guard wanted == .all || keys.overlaps(wanted) else { continue }
-            let index = try UncheckedDefinition(decoding: definition)
-            if let query, index.isUseless(for: query) { continue }
-            var section = IndexSection(try index.checked(), keys: keys, stage: stage)
+            var section = IndexSection(try .init(decoding: definition), keys: keys, stage: stage)
             (section.backlog, section.sweep) = progress
             section.extent = extent
             all.append(section)
         }
         try cursor.expectEnd()
     }
+}
+
+/// The sections of a leader with their record. A query whose view has exactly that record need not
+/// decode it, and any other view may be from before or after a change.
+package final class KnownSections: Hashable, Sendable {
+    fileprivate let sections: IndexSections
+    fileprivate let record: Key
+
+    package init(_ sections: IndexSections) {
+        (self.sections, record) = (sections, Key(sections.encoded))
+    }
+
+    package static func == (a: KnownSections, b: KnownSections) -> Bool { a.record == b.record }
+    package func hash(into hasher: inout Hasher) { hasher.combine(record) }
 }
 
 extension RegionRecords {

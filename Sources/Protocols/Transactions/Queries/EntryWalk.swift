@@ -1,141 +1,315 @@
-/// Passes the entries of a section, and pays for them with the credit of a `QueryScan`.
+/// Passes the `WantedEntries` of a section, and pays for them with the credit of a `QueryScan`.
 internal import Base
 internal import Storage
 
 struct EntryWalk {
-    /// Returns false to pause before a candidate.
-    typealias Visitor = (Candidate, inout QueryScan) throws(Interruption) -> Bool
+    /// What has become of a candidate.
+    enum Verdict {
+        case taken
+        /// It is taken, and further entries are wanted only within this window.
+        case narrows(KeyRange)
+        /// Its row has a later version.
+        case replaced
+        /// The walk has to pause before it.
+        case refused
+        /// It is taken, and no further one is needed.
+        case suffices
+    }
+
+    typealias Visitor = (Candidate, inout QueryScan) throws(Interruption) -> Verdict
 
     enum Ending {
         case complete
         /// The walk has not dealt with this entry.
-        case paused(entry: Key, row: Key)
+        case paused(entry: Key)
         /// The scan has to finish the step.
         case overtaken
     }
 
+    /// The state of one call of `pass`.
+    private struct Progress {
+        var wanted: WantedEntries
+        var rest: KeyRange
+        var replaced: ReplacedEntries
+        /// Whether it has met replaced entries, so that a known run is likely to follow.
+        var expectsRuns = false
+        var ending: Ending?
+        /// The last wanted entry, the number of earlier entries with the same cells and row, and
+        /// whether that row has had its candidate.
+        var last = Bytes()
+        var adjacentCount = 0
+        var isDecided = false
+        /// Backwards the newest entry of a row comes last, so its candidate waits for the next row.
+        var pending: Candidate?
+        /// Backwards: the cells and the row whose entries are too many to step over.
+        var crowded: Key?
+        /// Where the next wanted entry may stand, and the entries that may still be stepped over
+        /// before a seek.
+        var goal: Key?
+        var stepsLeft = 0
+    }
+
     var scan: QueryScan
-    private let section: IndexSection
+    /// The first entry that is newer than the query, since this was last reset.
+    var laterEntry: Key?
     private let reader: VersionReader
-    /// No scan competes with an index that the query names. Its walk pauses at `entriesMax`.
+    /// No scan competes with an index that the query names, so its walk needs a limit of its own.
     private let isNamed: Bool
-    private var entriesMax: Int
+    private var (entriesMax, looksLeft) = (Int.max, Int.max)
     private var meter = ReadMeter()
-    /// The last entry, the number of earlier entries with the same cells and row, and whether that
-    /// row is decided: it is out of range, or has had its candidate.
-    private var last = Bytes()
-    private var adjacentCount = 0
-    private var isDecided = false
-    private var ending: Ending?
-    /// Where the walk continues with a seek.
-    private var target: Key?
 
     /// The deleted entries that the engine passes in the time of a look, and in a first seek.
     private static let deletionsPerLook = 4 * Limits.costPerSeek
     private static let deletionsAtFirst = 1_024
+    /// The unwanted entries in a row after which the walk seeks. They add a quarter to that seek.
+    private static let stepsBeforeSeek = Limits.costPerSeek / 4
 
-    init(_ section: IndexSection, isNamed: Bool, beside scan: QueryScan, by reader: VersionReader) {
-        (self.section, self.isNamed, self.scan, self.reader) = (section, isNamed, scan, reader)
-        entriesMax = reader.limits.versionsPerQueryStep
+    init(isNamed: Bool, beside scan: QueryScan, by reader: VersionReader) {
+        (self.isNamed, self.scan, self.reader) = (isNamed, scan, reader)
     }
 
     var entryCount: Int { meter.recordCount }
 
-    /// Lets a walk that has paused pass as many entries again.
-    mutating func extend() { entriesMax = entryCount + reader.limits.versionsPerQueryStep }
+    /// Lets the walk pause after this much work in the entries from now on.
+    mutating func allow(looks: Int?) {
+        looksLeft = looks ?? .max
+        if isNamed { entriesMax = entryCount + reader.limits.versionsPerQueryStep }
+    }
 
-    /// Visits the candidates among these entries, if their rows are within `rows`.
+    /// Visits the candidates among the entries, from a stored key on.
     mutating func pass(
-        _ entries: KeyRange, of rows: KeyRange, _ visit: Visitor
+        _ wanted: WantedEntries, from start: Key = .least, _ visit: Visitor
     ) throws(Interruption) -> Ending {
-        var rest = entries
+        var walk = Progress(
+            wanted: wanted, rest: wanted.span.intersection(KeyRange(start: start)),
+            replaced: ReplacedEntries(in: wanted.isReverse ? nil : reader.view, at: reader.version))
         var deletionsMax = isNamed ? nil : Self.deletionsAtFirst
-        (last, ending) = ([], nil)
-        while !rest.isEmpty {
+        var hasSought = false
+        while !walk.rest.isEmpty, walk.ending == nil {
+            if let end = walk.replaced.skip(from: walk.rest.start) {
+                (walk.rest.start, walk.expectsRuns) = (end, true)
+            }
+            guard !walk.rest.isEmpty else { break }
             guard try look() else { return .overtaken }
-            let outcome = try seek(rest, of: rows, deletionsMax: deletionsMax, visit)
-            if let ending { return ending }
-            guard outcome != .complete else { break }
-            rest.start = target.take() ?? max(rest.start, Key(last).successor)
+            hasSought = true
+            let outcome = try seek(walk.rest, reverse: wanted.isReverse, deletionsMax) {
+                (own, key, record) throws(Interruption) in
+                try own.step(key, record, &walk, visit)
+            }
+            guard outcome != .complete, walk.ending == nil else { break }
             // History: (1) the cleanup deletes the entries of a queue's finished jobs, (2) until a
             // compaction, each seek passes all those deletions, (3) the scan never gets its turn.
             if outcome == .notCached, let passed = deletionsMax {
-                let looks = passed / Self.deletionsPerLook
-                guard try scan.pay(looks: looks) else { return .overtaken }
+                guard try scan.pay(looks: passed / Self.deletionsPerLook) else { return .overtaken }
+                walk.replaced.pass(cost: passed)
                 deletionsMax = 2 * passed
             }
+            guard try resume(&walk) else { return .overtaken }
         }
-        return .complete
+        if walk.ending == nil { try decidePending(&walk, visit) }
+        if walk.ending == nil, let end = walk.rest.end {
+            walk.replaced.end(at: end, savesSeek: wanted.areAllOdd && hasSought)
+        }
+        return walk.ending ?? .complete
+    }
+
+    /// Reports entries whose rows a scan has found replaced.
+    func report(replaced entries: KeyRange, count: Int) {
+        guard let end = entries.end, !entries.isEmpty else { return }
+        var replaced = ReplacedEntries(in: reader.view, at: reader.version)
+        _ = replaced.skip(from: entries.start)
+        replaced.pass(cost: count * Limits.costPerSeek)
+        replaced.end(at: end)
+    }
+
+    /// Finds the keys of the next seek. Returns false if the walk is overtaken.
+    private mutating func resume(_ walk: inout Progress) throws(Interruption) -> Bool {
+        let crowded = walk.crowded.take()
+        if let crowded {
+            guard try look() else { return false }
+            let start = VersionedSpace.key(crowded.bytes, at: reader.version)
+            let (section, visible) = (
+                walk.wanted.section, KeyRange(start: start, end: crowded.prefixSuccessor)
+            )
+            _ = try seek(visible, reverse: false, nil) { (_, key, record) throws(Interruption) in
+                walk.pending = try section.candidate(key, record)
+                return .stop
+            }
+        }
+        let goal = crowded ?? walk.goal.take()
+        guard goal != nil || !walk.last.isEmpty else { return true }
+        walk.rest = walk.rest.intersection(
+            walk.wanted.isReverse
+                ? KeyRange(end: goal ?? Key(walk.last))
+                : KeyRange(start: goal ?? Key(walk.last).successor))
+        return true
     }
 
     private mutating func seek(
-        _ entries: KeyRange, of rows: KeyRange, deletionsMax: Int?, _ visit: Visitor
+        _ entries: KeyRange, reverse: Bool, _ deletionsMax: Int?,
+        _ step: (inout EntryWalk, UnsafeRawBufferPointer, UnsafeRawBufferPointer)
+            throws(Interruption) -> ScanStep
     ) throws(Interruption) -> ScanOutcome {
-        let view = reader.view
+        let (view, tier) = (reader.view, reader.tier)
         var failure: Interruption?
+        func visit(_ key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer) -> ScanStep {
+            do throws(Interruption) {
+                return try step(&self, key, record)
+            } catch {
+                failure = error
+                return .stop
+            }
+        }
         let outcome: ScanOutcome
         do throws(StorageError) {
-            outcome = try view.scan(entries, reverse: false, deletionsMax: deletionsMax) {
-                key, record in
-                do throws(Interruption) {
-                    try step(key, record, of: rows, visit)
-                } catch {
-                    failure = error
-                }
-                return failure == nil && ending == nil && target == nil ? .more : .stop
-            }
+            outcome =
+                tier == .cached
+                ? try view.scan(.raw, entries, reverse: reverse, tier: tier, visit)
+                : try view.scan(entries, reverse: reverse, deletionsMax: deletionsMax, visit)
         } catch {
             throw .storage(error)
         }
         if let failure { throw failure }
+        // Only on a thread that may block does that outcome stand for many deletions.
+        guard outcome != .notCached || tier == .disk else { throw .ruling(.notCached) }
         return outcome
     }
 
     // Hot path: every entry that a query passes.
     private mutating func step(
-        _ key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer, of rows: KeyRange,
+        _ key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer, _ walk: inout Progress,
         _ visit: Visitor
-    ) throws(Interruption) {
+    ) throws(Interruption) -> ScanStep {
         // The index pays for each look, which may advance the scan.
         var looks = 0
         meter.pass(key, record) {
             looks += 1
             return true
         }
-        for _ in 0..<looks where try !look() { return ending = .overtaken }
-        let entry: IndexEntry
-        do throws(DecodeError) {
-            entry = try section.entry(key, record)
-        } catch {
-            throw .storage(.corrupt("an entry of the index \(section.definition.name): \(error)"))
+        for _ in 0..<looks where try !look() { return end(&walk, before: key, as: .overtaken) }
+        if let goal = walk.goal {
+            let isBelow = goal.bytes.withUnsafeBytes { compareBytes(key, $0) < 0 }
+            walk.stepsLeft -= 1
+            guard isBelow == walk.wanted.isReverse else {
+                return walk.stepsLeft > 0 ? .more : .stop
+            }
+            walk.goal = nil
         }
         let shared = UnsafeRawBufferPointer(rebasing: key.dropLast(VersionGroup.orderCount))
-        if last.prefix(shared.count).withUnsafeBytes({ compareBytes($0, shared) == 0 }) {
-            adjacentCount += 1
-        } else if isNamed, entryCount > entriesMax {
-            return ending = .paused(entry: Key(Bytes(key)), row: entry.row)
+        if walk.last.prefix(shared.count).withUnsafeBytes({ compareBytes($0, shared) == 0 }) {
+            walk.adjacentCount += 1
         } else {
-            (adjacentCount, isDecided) = (0, !rows.contains(entry.row))
-        }
-        last.replaceSubrange(last.indices, with: key)
-        // The entry of an intent is above every version, like the intent itself.
-        if !isDecided, entry.version <= reader.version {
-            isDecided = true
-            guard try visit(Candidate(row: entry.row, version: entry.version), &scan) else {
-                return ending = .paused(entry: Key(last), row: entry.row)
+            try decidePending(&walk, visit)
+            guard walk.ending == nil else { return .stop }
+            guard entryCount <= entriesMax, looksLeft >= 0 else {
+                return end(&walk, before: key, as: .paused(entry: Key(Bytes(key))))
             }
-        } else if adjacentCount >= Limits.costPerSeek {
-            target =
-                isDecided
-                ? Key(Bytes(shared)).prefixSuccessor
-                : VersionedSpace.key(Bytes(shared), at: reader.version)
+            guard walk.wanted.contains(key) else { return leave(key, &walk) }
+            (walk.adjacentCount, walk.isDecided) = (0, false)
         }
+        walk.last.replaceSubrange(walk.last.indices, with: key)
+        if walk.isDecided {
+            walk.replaced.pass(cost: 1)
+        } else if case let candidate = try walk.wanted.section.candidate(key, record),
+            candidate.version <= reader.version
+        {
+            guard walk.wanted.isReverse else { return try decide(candidate, key, &walk, visit) }
+            walk.pending = candidate
+        } else {
+            // The entry of an intent is above every version, like the intent itself.
+            laterEntry = laterEntry ?? Key(Bytes(key))
+            walk.replaced.end(at: Key(Bytes(key)))
+        }
+        return walk.adjacentCount < Limits.costPerSeek
+            ? .more : leave(crowded: Bytes(shared), &walk)
+    }
+
+    private mutating func decide(
+        _ candidate: Candidate, _ key: UnsafeRawBufferPointer, _ walk: inout Progress,
+        _ visit: Visitor
+    ) throws(Interruption) -> ScanStep {
+        if walk.expectsRuns, let end = walk.replaced.skip(from: Key(Bytes(key))) {
+            (walk.goal, walk.stepsLeft) = (end, Self.stepsBeforeSeek)
+            return .more
+        }
+        walk.isDecided = true
+        switch try visit(candidate, &scan) {
+        case .taken: walk.replaced.end(at: Key(Bytes(key)))
+        case .narrows(let window):
+            walk.replaced.end(at: Key(Bytes(key)))
+            walk.wanted.narrow(to: window)
+            guard walk.wanted.contains(key) else { return leave(key, &walk) }
+        case .replaced:
+            if !exchange(&walk.expectsRuns, with: true) {
+                _ = walk.replaced.skip(from: Key(Bytes(key)))
+            }
+            walk.replaced.pass(cost: Limits.costPerSeek)
+        case .refused: return end(&walk, before: key, as: .paused(entry: Key(Bytes(key))))
+        case .suffices: return end(&walk, before: key, as: .complete)
+        }
+        return .more
+    }
+
+    private mutating func decidePending(_ walk: inout Progress, _ visit: Visitor)
+        throws(Interruption)
+    {
+        guard let candidate = walk.pending.take() else { return }
+        switch try visit(candidate, &scan) {
+        case .taken, .replaced: break
+        case .narrows(let window): walk.wanted.narrow(to: window)
+        case .refused: walk.ending = .paused(entry: Key(walk.last))
+        case .suffices: walk.ending = .complete
+        }
+    }
+
+    /// Heads for the next wanted entry.
+    private func leave(_ key: UnsafeRawBufferPointer, _ walk: inout Progress) -> ScanStep {
+        walk.replaced.end(at: Key(Bytes(key)))
+        guard let goal = walk.wanted.goal(after: key) else {
+            return end(&walk, before: key, as: .complete)
+        }
+        (walk.goal, walk.stepsLeft) = (goal, Self.stepsBeforeSeek)
+        return .more
+    }
+
+    /// Seeks instead of stepping over further entries with these cells and this row.
+    private func leave(crowded shared: Bytes, _ walk: inout Progress) -> ScanStep {
+        if walk.wanted.isReverse {
+            walk.crowded = Key(shared)
+        } else {
+            walk.goal =
+                walk.isDecided
+                ? Key(shared).prefixSuccessor : VersionedSpace.key(shared, at: reader.version)
+        }
+        return .stop
+    }
+
+    private func end(
+        _ walk: inout Progress, before key: UnsafeRawBufferPointer, as ending: Ending
+    ) -> ScanStep {
+        walk.replaced.end(at: Key(Bytes(key)))
+        walk.ending = ending
+        return .stop
     }
 
     /// Accounts for a unit of work. Returns false if the walk is overtaken.
     private mutating func look() throws(Interruption) -> Bool {
         guard try scan.pay(looks: 1) else { return false }
         guard reader.isWanted() else { throw .ruling(.unwanted) }
+        looksLeft -= 1
         return true
+    }
+}
+
+extension IndexSection {
+    fileprivate func candidate(
+        _ key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer
+    ) throws(Interruption) -> Candidate {
+        do throws(DecodeError) {
+            let entry = try entry(key, record)
+            return Candidate(row: entry.row, version: entry.version)
+        } catch {
+            throw .storage(.corrupt("an entry of the index \(definition.name): \(error)"))
+        }
     }
 }

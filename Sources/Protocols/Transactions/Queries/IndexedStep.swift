@@ -1,204 +1,224 @@
-/// One step of a query through an index. The index only proposes rows, and the evaluation of a
-/// scan judges them.
+/// One step of a query through indexes. An index only proposes rows, and the evaluation of a scan
+/// judges them.
+///
+/// There are no statistics. If several routes fit, they take turns with a growing budget, and the
+/// first that ends gives the answer. Counting entries costs a sixteenth of reading their rows.
 internal import Base
 internal import QueryEngine
 internal import QuerySyntax
 
 struct IndexedStep {
-    private let choice: IndexChoice
-    private let query: Query
-    private let blank: QueryEvaluation
-    private let range: KeyRange
-    private let reader: VersionReader
-    private var walk: EntryWalk
+    let query: Query
+    let blank: QueryEvaluation
+    let range: KeyRange
+    let reader: VersionReader
+    var walk: EntryWalk
+    private var routes: [IndexRoute]
 
-    /// The candidates of an exact plan that are read together, and how fast their number grows.
-    private static let batches = 8...4_096
-    private static let batchFactor = 8
     /// The memory of a remembered row, besides the bytes of its key.
-    private static let bytesPerRow = 48
-    /// The number of entries for which point reads leave credit. Otherwise the point reads would
-    /// use up the credit of a small table, whose rows are soon held anyway.
-    private static let reservedEntries = 128
+    static let bytesPerRow = 48
 
     init(
-        _ query: Query, _ blank: QueryEvaluation, over range: KeyRange, through choice: IndexChoice,
-        by reader: VersionReader
+        _ query: Query, _ blank: QueryEvaluation, over range: KeyRange,
+        through routes: [IndexRoute], by reader: VersionReader
     ) {
         (self.query, self.blank, self.range) = (query, blank, range)
-        (self.choice, self.reader) = (choice, reader)
+        (self.routes, self.reader) = (routes, reader)
+        // The short read has tried them.
+        if query.scope.paused != nil { self.routes.removeAll(where: \.isDoubtful) }
         let steps = query.isGrouped || query.isSorted ? Limits.stepsBesideIndex : 1
         walk = EntryWalk(
-            choice.section, isNamed: query.text.index != nil,
+            isNamed: query.namedIndex != nil,
             beside: QueryScan(query, blank, over: range, by: reader, steps: steps), by: reader)
     }
 
-    /// Whether a scan may end before its range does.
-    private var stopsEarly: Bool { !query.isGrouped && (!query.isSorted || query.keyOrder != nil) }
+    /// The rows after which a walk in the order of the query may end.
+    var wantedCount: Int { query.isGrouped ? 1 : blank.rowLimit }
+    /// Whether the scan has to finish the step.
+    var isOvertaken: Bool { walk.scan.hasEnded || walk.scan.isOverdue }
 
     mutating func run() throws(Interruption) -> QueryResult {
-        if query.text.index == nil {
+        if query.namedIndex == nil {
             walk.scan.limitCredit(isFirst: range.start == query.scope.origin?.start)
         }
-        if !stopsEarly { walk.scan.recallRows() }
+        if !query.stopsAtLimit { walk.scan.recallRows() }
         defer { walk.scan.reportRows() }
-        guard !stopsEarly,
-            choice.plan.givesOrder || query.text.index != nil && !choice.plan.isExact
-        else { return query.scope.position == nil ? try readInKeyOrder() : .lostPosition }
-        return try readInIndexOrder()
+        if routes.contains(where: readsInIndexOrder) {
+            // A short read cannot take many rows, because a pause would lose those found so far.
+            let count =
+                routes.contains(where: \.isOrdered) ? query.scope.rowsAtFirst ?? wantedCount : .max
+            if reader.limits.isShortRead, count > Limits.looksOfShortQueryStep {
+                throw .ruling(.notCached)
+            }
+            walk.scan.holdRows()
+        } else if query.scope.position != nil {
+            return .lostPosition
+        }
+        if let result = try race() { return result }
+        guard let route = routes.first, !isOvertaken else { return try walk.scan.finish() }
+        guard readsInIndexOrder(route) else { return try readInKeyOrder(through: route) }
+        if let result = try readInIndexOrder(through: route, budget: nil) { return result }
+        return try walk.scan.finish()
+    }
+
+    /// A named index may have more candidates than a step can sort by their keys.
+    private func readsInIndexOrder(_ route: IndexRoute) -> Bool {
+        route.isOrdered
+            || !query.stopsAtLimit && query.namedIndex != nil && route.plan?.isExact == false
+    }
+
+    // MARK: Rivals
+
+    /// Returns the answer, or leaves the route that has to find the rest first in `routes`.
+    private mutating func race() throws(Interruption) -> QueryResult? {
+        var budget = firstBatch
+        if routes.contains(where: \.isOrdered) {
+            budget = max(budget, 2 * min(wantedCount, Limits.candidatesPerRound.upperBound / 2))
+        }
+        while routes.count > 1 || routes.first?.isDoubtful == true, !isOvertaken {
+            var best: Batch?
+            for route in turns where !isOvertaken {
+                if !route.isOrdered {
+                    let count = best?.isComplete == true ? best?.candidates.count : nil
+                    let batch = try collect(through: route, count: count ?? budget, isRival: true)
+                    if let batch, best.map(batch.isBetter) != false { best = batch }
+                    if best?.isComplete == true,
+                        best?.candidates.count ?? 0 <= Limits.candidatesUnrivalled
+                    {
+                        break
+                    }
+                } else if best?.isComplete != true,
+                    let result = try readInIndexOrder(through: route, budget: budget)
+                {
+                    return result
+                }
+            }
+            // A page may end before the keys of a batch do.
+            if let best, best.isComplete || query.stopsAtLimit { try read(best) }
+            if budget >= Limits.doubtfulCandidates { routes.removeAll(where: \.isDoubtful) }
+            guard budget < Limits.candidatesPerRound.upperBound else { break }
+            budget = min(budget * Limits.roundFactor, Limits.candidatesPerRound.upperBound)
+        }
+        return nil
+    }
+
+    /// A route that reads rows on its way comes after those that only count entries, unless it
+    /// reads few in vain.
+    private var turns: [IndexRoute] {
+        func turn(_ route: IndexRoute) -> Int {
+            guard route.isOrdered else { return route.name == query.scope.likelyIndex ? 1 : 2 }
+            return route.plan?.decidesAll == true && route.plan?.order?.isComplete == true ? 0 : 3
+        }
+        return (0...3).flatMap { number in routes.filter { turn($0) == number } }
     }
 
     // MARK: The order of the keys
 
+    /// Some next keys of the scan with all their candidates.
+    private struct Batch {
+        let route: IndexRoute
+        var candidates: [Candidate] = []
+        var keys: KeyRange
+        var byteCount = 0
+        /// Whether these are all keys that the scan has left.
+        var isComplete = true
+        /// The first entry that is newer than the query.
+        var laterEntry: Key?
+
+        func isBetter(than other: Batch) -> Bool {
+            guard isComplete, other.isComplete else {
+                return isComplete || !other.isComplete && keys.intersection(other.keys) != keys
+            }
+            return candidates.count < other.candidates.count
+        }
+
+        /// Gives up the keys from the candidate after these on.
+        mutating func keep(_ count: Int, isReverse: Bool) {
+            candidates = Candidate.ascending(candidates, within: keys)
+            if isReverse { candidates.reverse() }
+            if candidates.count > count {
+                let next = candidates[count].row
+                if isReverse { keys.start = next.successor } else { keys.end = next }
+                candidates.removeLast(candidates.count - count)
+                isComplete = false
+            }
+            byteCount = candidates.reduce(0) { $0 + $1.row.bytes.count + IndexedStep.bytesPerRow }
+        }
+    }
+
+    /// One more row than the limit shows whether there is a next page.
+    private var firstBatch: Int {
+        let counts = Limits.candidatesPerRound
+        let hasLimit = query.stopsAtLimit && blank.rowLimit < counts.upperBound
+        return max(hasLimit ? blank.rowLimit + 1 : 0, counts.lowerBound)
+    }
+
     /// Collects candidates, and lets the scan skip to them. So no row is read twice.
-    private mutating func readInKeyOrder() throws(Interruption) -> QueryResult {
-        // One more row shows whether there is a next page.
-        let wanted = min(stopsEarly ? blank.rowLimit : .max, Self.batches.upperBound - 1) + 1
-        var batch = max(wanted, Self.batches.lowerBound)
+    private mutating func readInKeyOrder(
+        through route: IndexRoute
+    ) throws(Interruption) -> QueryResult {
+        let countMax = Limits.candidatesPerRound.upperBound
+        var count = query.stopsAtLimit && blank.rowLimit < countMax ? firstBatch : countMax
         repeat {
-            guard let (candidates, keys) = try collect(batch: batch) else {
+            let allowed = route.isListed ? count : reader.limits.versionsPerQueryStep
+            guard let batch = try collect(through: route, count: allowed, isRival: false) else {
                 return try walk.scan.finish()
             }
-            if keys.overlaps(walk.scan.rest) {
-                walk.scan.progress.index = choice.section.definition.name
-            }
-            try walk.scan.read(candidates, of: keys)
-            batch = min(batch * Self.batchFactor, Self.batches.upperBound)
+            try read(batch)
+            count = min(count * Limits.roundFactor, countMax)
         } while !walk.scan.hasEnded && walk.entryCount < reader.limits.versionsPerQueryStep
-        return walk.scan.isOverdue ? try walk.scan.finish() : walk.scan.result
-    }
-
-    /// Returns some next keys of the scan with all their candidates; nil if the scan has to answer.
-    private mutating func collect(batch: Int) throws(Interruption) -> ([Candidate], KeyRange)? {
-        var keys = walk.scan.rest
-        var candidates: [Candidate] = []
-        let isAscending = choice.plan.isExact && !walk.scan.isReverse
-        let countMax = isAscending ? batch : reader.limits.versionsPerQueryStep
-        for (isOdd, bounds) in [(false, choice.plan.bounds), (true, [.all])] {
-            var (count, byteCount) = (0, 0)
-            walk.extend()
-            for bound in bounds {
-                let entries =
-                    isOdd ? choice.oddEntries(of: keys) : choice.entries(within: bound, of: keys)
-                let ending = try walk.pass(entries, of: keys) { candidate, _ in
-                    guard count < countMax, byteCount < Limits.candidateBytes else { return false }
-                    count += 1
-                    byteCount += candidate.row.bytes.count + Self.bytesPerRow
-                    candidates.append(candidate)
-                    return true
-                }
-                switch ending {
-                case .complete: break
-                case .paused(_, let row) where isAscending: keys.end = row
-                case .paused, .overtaken: return nil
-                }
-            }
-        }
-        return (candidates, keys)
-    }
-
-    // MARK: The order of the index
-
-    /// Reads the row of each entry at once, and stops at the limit if that is the query's order.
-    private mutating func readInIndexOrder() throws(Interruption) -> QueryResult {
-        guard let start = IndexPosition(query.scope.position, in: choice.section) else {
-            return .lostPosition
-        }
-        let limit = choice.plan.givesOrder ? blank.rowLimit : .max
-        // A short read cannot take a large limit, because a pause would lose the rows found so far.
-        if reader.limits.isShortRead, limit > Limits.looksOfShortQueryStep {
-            throw .ruling(.notCached)
-        }
-        var rows = ProposedRows(
-            evaluation: blank, foundCount: start.foundCount,
-            reserve: 2 * min(limit, Self.reservedEntries / 2) / Limits.costPerSeek)
-        walk.scan.holdRows()
-        var unread = KeyRange(start: start.entry)
-        // Odd rows may stand anywhere in the order, so they do not count towards the limit.
-        var ending = try walk.pass(choice.oddEntries(of: range).intersection(unread), of: range) {
-            (candidate, scan) throws(Interruption) in
-            try rows.add(candidate, isCounted: false, by: &scan)
-        }
-        if let (cells, row) = choice.plan.after {
-            unread.start = max(unread.start, choice.section.key(cells: cells, row: row, at: .zero))
-        }
-        for bound in choice.plan.bounds {
-            guard case .complete = ending else { break }
-            let entries = choice.entries(within: bound, of: range).intersection(unread)
-            ending = try walk.pass(entries, of: range) { (candidate, scan) throws(Interruption) in
-                try rows.add(candidate, isCounted: true, by: &scan) && rows.foundCount < limit
-            }
-        }
-        var position: IndexPosition?
-        switch ending {
-        case .overtaken: return try walk.scan.finish()
-        case .paused(let entry, _) where rows.foundCount < limit && !rows.evaluation.hasFailed:
-            // A later scan could not tell which rows the index has already given.
-            if query.text.index == nil || walk.scan.isOverdue { return try walk.scan.finish() }
-            position = IndexPosition(entry: entry, foundCount: rows.foundCount)
-        case .paused, .complete: break
-        }
-        var result = rows.evaluation.result
-        (result.index, result.next) = (choice.section.definition.name, nil)
-        result.position = position?.encoded(in: choice.section)
+        var result = walk.scan.isOverdue ? try walk.scan.finish() : walk.scan.result
+        if result.page.rowCount > 0 { result.uniqueIndex = route.uniqueIndex?.rawValue }
         return result
     }
 
-    private struct ProposedRows {
-        var evaluation: QueryEvaluation
-        /// The counted rows that have met the conditions.
-        var foundCount: Int
-        let reserve: Int
-        /// The visible version of each row with replaced entries. A row that is a counter has
-        /// thousands of such entries.
-        var versions: [Key: Timestamp] = [:]
-        var byteCount = 0
-
-        /// An `EntryWalk.Visitor`.
-        mutating func add(
-            _ candidate: Candidate, isCounted: Bool, by scan: inout QueryScan
-        ) throws(Interruption) -> Bool {
-            if let visible = versions[candidate.row], visible != candidate.version { return true }
-            let before = evaluation.matchedCount
-            let read = try scan.evaluate(candidate, in: &evaluation, leaving: reserve)
-            guard let read, read.goesOn else { return false }
-            if read.visible != candidate.version, byteCount < Limits.candidateBytes {
-                versions[candidate.row] = read.visible
-                byteCount += candidate.row.bytes.count + IndexedStep.bytesPerRow
-            }
-            if isCounted { foundCount += evaluation.matchedCount - before }
-            return true
+    /// Returns nil if the route has more candidates, and cannot tell the first of them.
+    private mutating func collect(
+        through route: IndexRoute, count: Int, isRival: Bool
+    ) throws(Interruption) -> Batch? {
+        var batch = Batch(route: route, keys: walk.scan.rest)
+        let (isListed, isReverse) = (route.isListed, walk.scan.isReverse && route.isListed)
+        var countMax = count
+        func add(_ candidate: Candidate, _: inout QueryScan) -> EntryWalk.Verdict {
+            batch.candidates.append(candidate)
+            batch.byteCount += candidate.row.bytes.count + Self.bytesPerRow
+            let isFull = batch.byteCount >= Limits.candidateBytes
+            guard batch.candidates.count > countMax || isFull else { return .taken }
+            guard isListed else { return .refused }
+            batch.keep(
+                isFull ? min(count, batch.candidates.count / 2) : count, isReverse: isReverse)
+            countMax = 2 * count
+            return .narrows(WantedEntries.encoded(batch.keys))
         }
+        walk.allow(looks: isRival ? Self.looksInEntries(for: count) : nil)
+        walk.laterEntry = nil
+        for choice in route.choices {
+            let entries = choice.entries(of: batch.keys, isReverse: isReverse)
+            guard case .complete = try walk.pass(entries, add) else { return nil }
+            batch.laterEntry = walk.laterEntry
+            guard case .complete = try walk.pass(choice.oddEntries(of: batch.keys), add) else {
+                return nil
+            }
+        }
+        return batch
     }
-}
 
-/// Where a walk in the order of an index has paused. It is valid in every section of that index.
-/// Frozen: another store may continue.
-///
-///     index id | rows found so far | the entry without the section's prefix
-private struct IndexPosition {
-    var entry = Key.least
-    var foundCount = 0
+    /// The work that a rival may spend on seeks and entries, for this many candidates.
+    static func looksInEntries(for count: Int) -> Int { Limits.candidatesUnrivalled + count / 4 }
 
-    func encoded(in section: IndexSection) -> Bytes {
-        var bytes = Bytes()
-        bytes.appendUInt64(section.definition.id.rawValue)
-        bytes.appendUInt64(UInt64(foundCount))
-        return bytes + entry.bytes.dropFirst(section.prefix.count)
-    }
-}
-
-extension IndexPosition {
-    /// The start if there are no bytes, and nil if they are no position in this index.
-    init?(_ bytes: Bytes?, in section: IndexSection) {
-        guard let bytes else { return }
-        var cursor = ByteCursor(bytes)
-        // The query begins again if its position is damaged.
-        guard let (id, count) = try? (cursor.readUInt64(), cursor.readUInt64()),
-            id == section.definition.id.rawValue
-        else { return nil }
-        entry = Key(section.prefix + bytes.dropFirst(cursor.offset))
-        foundCount = Int(UInt32(clamping: count))
+    private mutating func read(_ batch: Batch) throws(Interruption) {
+        if batch.keys.overlaps(walk.scan.rest) { walk.scan.progress.index = batch.route.name }
+        try walk.scan.read(batch.candidates, of: batch.keys)
+        // If the cells decide all conditions, the entries before the first match are replaced.
+        guard batch.candidates.count > 1, !walk.scan.isReverse, let plan = batch.route.plan,
+            plan.isExact, plan.decidesAll
+        else { return }
+        let passed = KeyRange(end: walk.scan.rest.isEmpty ? nil : walk.scan.rest.start)
+        let rows = batch.keys.intersection(passed).intersection(KeyRange(end: walk.scan.firstMatch))
+        let entries = batch.route.choices[0].entries(of: rows).span
+        walk.report(
+            replaced: entries.intersection(KeyRange(end: batch.laterEntry)),
+            count: batch.candidates.count { rows.contains($0.row) })
     }
 }
 

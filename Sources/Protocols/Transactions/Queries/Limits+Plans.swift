@@ -15,6 +15,14 @@ extension Limits {
     /// How many ordinary steps the scan of sorted rows or groups may last beside an index. The
     /// index loses its progress when that scan pauses.
     static let stepsBesideIndex = 4
+    /// The entries that each of several indexes may propose in one round, and how fast that grows.
+    /// The first index that needs no more gives the answer.
+    static let candidatesPerRound = 8...4_096
+    static let roundFactor = 8
+    /// The same for a doubtful plan, which then wastes a few percent of a scan's step.
+    static let doubtfulCandidates = 512
+    /// The candidates for which no other index is tried, because that would cost as much.
+    static let candidatesUnrivalled = 4
     /// Bytes of the keys that a step remembers from an index.
     static let candidateBytes = 4 << 20
     /// Bytes of `HeldRows` from which on a scan evaluates them. One slice may add to them.

@@ -16,6 +16,8 @@ struct QueryScan {
     var progress: ScanProgress
     /// While this is not nil, the scan adds its rows to it instead of evaluating them.
     private var held: HeldRows?
+    /// The candidates that were found among them.
+    private var heldCount = 0
     private var isStopped = false
     /// The cost that the scan may still pass without skipping, before the step ends.
     private var costLeft: Int
@@ -46,12 +48,14 @@ struct QueryScan {
         (self.reader, self.range) = (reader, range)
         evaluation = query.scope.paused?.evaluation ?? blank
         progress = query.scope.paused?.progress ?? ScanProgress(rest: range)
+        if query.scope.paused == nil { progress.extraLooks = query.scope.spentLooks }
         mayRecall = !query.isGrouped || !query.isSorted
         costLeft = steps * reader.limits.versionsPerQueryStep
     }
 
     var rest: KeyRange { progress.rest }
     var isReverse: Bool { evaluation.isReverse }
+    var firstMatch: Key? { evaluation.firstMatch }
     var hasEnded: Bool { held == nil && !canAdvance }
     private var canAdvance: Bool { !isStopped && costLeft > 0 && !rest.isEmpty }
 
@@ -69,6 +73,7 @@ struct QueryScan {
     mutating func finish() throws(Interruption) -> QueryResult {
         release()
         guard !hasEnded else { return result }
+        guard reader.tier == .disk else { throw .ruling(.notCached) }
         guard !reader.limits.isShortRead else { return pause() }
         costLeft -= try pass(rest, rows: .max, records: costLeft) { _, _ in true }
         return result
@@ -106,6 +111,15 @@ struct QueryScan {
         let known = max(progress.sharedCost, floor) / Limits.costPerSeek
         return freeLooks + known - max(0, known - Limits.looksDoubled) / 4 - progress.extraLooks
     }
+
+    /// All work of the step, if it ends now and another step has to begin again.
+    var lostLooks: Int { progress.extraLooks + lostScanLooks }
+    private var lostScanLooks: Int {
+        Limits.looksOfEmptyScan + progress.sharedCost / Limits.costPerSeek
+    }
+
+    /// Whether the credit covers `lostLooks` after this much more work.
+    func mayBeRepeated(after looks: Int) -> Bool { credit >= looks + lostScanLooks }
 
     /// Adds the credit of earlier steps. Only for a query whose scan would pass the whole range.
     mutating func recallRows() {
@@ -166,9 +180,11 @@ struct QueryScan {
     ) throws(Interruption) -> Candidate.Reading? {
         while !hasEnded, !isOverdue {
             if candidate.row < rest.start || rest.isEmpty, let held {
+                heldCount += 1
                 return held.evaluate(candidate, in: &other)
             }
-            if credit > reserve {
+            // The next query has only the `RowFloor`, which must also pay for the held candidates.
+            if credit > reserve + (progress.passedRows > knownRows ?? .max ? heldCount + 1 : 0) {
                 let reading = try reader.evaluate(candidate, in: &other)
                 progress.extraLooks += reading.looks
                 return reading
@@ -185,6 +201,7 @@ struct QueryScan {
     /// Neighbours share a seek, so that many candidates cost no more than a scan. After a window
     /// with too few of them come point reads, twice as many each time, while there is credit.
     mutating func read(_ candidates: [Candidate], of next: KeyRange) throws(Interruption) {
+        release()
         var left = Candidate.ascending(candidates, within: next.intersection(rest))[...]
         if isReverse { left.reverse() }
         // No scan follows the last candidates of a step, so they may use its seek.
@@ -289,6 +306,7 @@ struct QueryScan {
             throw .storage(error)
         }
         guard ending != .unwanted else { throw .ruling(.unwanted) }
+        guard ending != .notCached else { throw .ruling(.notCached) }
         let next = unread ?? budget.next
         let passed = max(records - budget.versionCount - (next == nil ? 0 : 1), rowCost - sizeCost)
         let cost = passed + sizeCost

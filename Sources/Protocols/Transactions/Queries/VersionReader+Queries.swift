@@ -5,8 +5,8 @@ internal import Storage
 
 extension VersionReader {
     func result(of step: QueryStep) throws(Interruption) -> QueryResult {
-        // A step takes far longer than an event loop may.
-        guard tier == .disk else { throw .ruling(.notCached) }
+        // Other steps take far longer than an event loop may.
+        guard tier == .disk || step.mayBeSmall else { throw .ruling(.notCached) }
         switch step.work {
         case .evaluate(let query, let format, let limit):
             return try evaluate(query, as: format, limit: limit, over: step.range)
@@ -38,28 +38,39 @@ extension VersionReader {
             try scan.read(keys.map { Candidate(row: $0, version: .newest) }, of: range)
             return try scan.finish()
         }
-        let sections = try wanted { () throws(StorageError) -> [IndexSection]? in
-            guard query.mayUseIndex else { return [] }
-            let keys = query.scope.origin ?? range
-            return try IndexSections(
-                of: records, overlapping: keys, for: query, in: view, tier: .disk)?.all
-        }
-        let choice: IndexChoice?
-        do throws(QueryFailure) {
-            choice = query.mayUseIndex ? try .best(of: sections, for: query, over: range) : nil
-        } catch {
+        let routes: [IndexRoute]
+        switch try self.routes(for: query, over: range) {
+        case .success(let found): routes = found
+        case .failure(let failure):
             var result = QueryResult()
-            result.failure = error
+            result.failure = failure
             return result
         }
-        if let choice {
-            var step = IndexedStep(query, evaluation, over: range, through: choice, by: self)
+        if !routes.isEmpty {
+            var step = IndexedStep(query, evaluation, over: range, through: routes, by: self)
             return try step.run()
         }
         guard query.scope.position == nil else { return .lostPosition }
-        guard !limits.isShortRead else { throw .ruling(.notCached) }
+        guard tier == .disk, !limits.isShortRead else { throw .ruling(.notCached) }
         var scan = QueryScan(query, evaluation, over: range, by: self)
         return try scan.finish()
+    }
+
+    private func routes(
+        for query: Query, over range: KeyRange
+    ) throws(Interruption) -> Result<[IndexRoute], QueryFailure> {
+        guard query.mayUseIndex else { return .success([]) }
+        let sections: IndexSections?
+        do throws(StorageError) {
+            let keys = query.scope.origin ?? range
+            sections = try IndexSections(of: records, overlapping: keys, in: view, tier: tier)
+        } catch {
+            throw .storage(error)
+        }
+        guard let sections else { throw .ruling(.notCached) }
+        return Result { () throws(QueryFailure) in
+            try IndexRoute.all(through: sections.all, for: query, over: range)
+        }
     }
 
     private func listColumns(of range: KeyRange, keyLimit: Int) throws(StorageError) -> QueryResult?

@@ -7,6 +7,8 @@ package struct RegionRecords: Hashable, Sendable {
     private let prefix: Bytes?
     /// The sections in which writes get entries; nil if there are none.
     @Rare package internal(set) var sections: IndexSections?
+    /// What may spare a query the decoding of the stored sections.
+    package var known: KnownSections?
 
     package static let first = RegionRecords(prefix: nil)
 

@@ -75,9 +75,11 @@ struct IndexCostTests {
 
     @Test func aLookupAndALaterSortedPagePassNoOtherRows() throws {
         var table = try Self.table("n")
-        #expect(try table.answer("n.eq.7").work == 8)
+        #expect(try table.answer("n.eq.7").work == 7)
+        #expect(try table.answer("n.eq.8").work == 6)
+        #expect((table.stepCount, table.inlineCount) == (2, 2))
         _ = try table.answer("order_by=n", limit: 100)
-        #expect(try table.answer("order_by=n", limit: 50).work == 60)
+        #expect(try table.answer("order_by=n", limit: 50).work == 58)
         _ = try table.answer("n.lt.40")
         #expect(try table.answer("n.lt.40").work <= 60)
         #expect(table.pauseCount == 0)

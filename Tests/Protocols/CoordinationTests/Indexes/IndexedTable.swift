@@ -26,10 +26,14 @@ struct IndexedTable {
 
     let engine = MemoryEngine(runs: DeletedRuns())
     var sections = IndexSections()
+    /// What the leader believes, if that differs from the stored sections.
+    var known: KnownSections?
     var limits = RuleLimits()
     /// The version of the last write, at which queries read.
     var version: UInt64 = 0
     private(set) var pauseCount = 0
+    /// The steps of queries, and those of them that an event loop has answered.
+    var (stepCount, inlineCount) = (0, 0)
     private var map = RegionMap()
     private var batch = WriteBatch()
 
@@ -145,10 +149,12 @@ struct IndexedTable {
         return try #require(Self.result(in: run.outcomes?.first))
     }
 
-    /// One step over all keys.
-    mutating func step(_ query: Query, limit: Int? = nil) throws -> QueryResult? {
+    /// One step of one region.
+    mutating func step(_ query: Query, limit: Int? = nil, over keys: KeyRange = keys) throws
+        -> QueryResult?
+    {
         var work = 0
-        let step = QueryStep(.evaluate(query, .lines, limit: limit), over: Self.keys)
+        let step = QueryStep(.evaluate(query, .lines, limit: limit), over: keys)
         return Self.result(in: try outcome(of: Transaction(then: [.query(step)]), work: &work))
     }
 
@@ -157,7 +163,9 @@ struct IndexedTable {
         try engine.write(exchange(&batch, with: WriteBatch()), sync: false)
         var step = EngineRead.atVersion(read, Timestamp(rawValue: version))
         var limits = limits
-        // As in a node, a step begins among the short reads.
+        if read.query != nil { stepCount += 1 }
+        if let outcome = try inlineOutcome(of: read, work: &work) { return outcome }
+        // As in a node, a step continues among the short reads.
         for isShortRead in [step.mayUseIndex, false] {
             limits.isShortRead = isShortRead
             var looks = 0
@@ -174,6 +182,20 @@ struct IndexedTable {
             (step, pauseCount) = (rest, pauseCount + 1)
         }
         return nil
+    }
+
+    private mutating func inlineOutcome(of read: Transaction, work: inout Int) throws -> Outcome? {
+        var (time, looks) = (ReadTime.never, 0)
+        time.sections = known ?? KnownSections(sections)
+        let outcome = try EngineRead(inline: read, at: Timestamp(rawValue: version), entriesMax: 0)?
+            .run(on: engine, at: time, tier: .cached, limits: limits) {
+                looks += 1
+                return true
+            }
+        guard let outcome, outcome.refusal == nil else { return nil }
+        work += looks
+        if read.query != nil { inlineCount += 1 }
+        return outcome
     }
 
     private static func result(in outcome: Outcome?) -> QueryResult? {

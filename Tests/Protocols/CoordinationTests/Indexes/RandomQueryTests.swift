@@ -5,7 +5,7 @@ import Testing
 import Transactions
 
 private struct RandomRows {
-    static let indexes = ["a", "a,-n", "n", "-t,x", "tags,-x", "l,t", "a,tags"]
+    static let indexes = ["a", "a,-n", "n", "-t,x", "tags,-x", "l,t", "a,tags", "a,l,-x"]
     private static let long = String(repeating: "b", count: 1_100)
     private static let numbers = ["-1", "0", "1", "2", "3"]
     private static let texts = ["", "a", "A", "ab", "aB", "b", "é"]
@@ -32,11 +32,13 @@ private struct RandomRows {
     }
 
     private mutating func condition(on column: String, isFixed: Bool) -> String {
-        if generator.chance(1, in: 10) { return "\(column).is_null" }
+        if generator.chance(1, in: 10) {
+            return column + one(of: [".is_null", ".is_null", ".not_null"])
+        }
         guard column != "tags" else {
             return "tags.contains." + one(of: ["7", "7.0", "a", "", "0"])
         }
-        var operations = ["lt", "le", "gt", "ge", "in", "ne"]
+        var operations = ["lt", "le", "gt", "ge", "in", "in", "ne"]
         var constants: [String]
         switch column {
         case "x": constants = Self.floats + ["NaN"]
@@ -46,7 +48,7 @@ private struct RandomRows {
         case "_key": constants = ["r/100003", "r/100050", "r/100051", "r/1001", "s"]
         default:
             constants = column == "a" ? ["0", "1"] : Self.numbers
-            if !isFixed { constants += ["0.5", "-0.5", "1e40"] }
+            if !isFixed || generator.chance(1, in: 10) { constants += ["0.5", "-0.5", "1e40"] }
         }
         let operation = isFixed ? "eq" : one(of: operations)
         let chosen = (0..<(operation == "in" ? one(of: [1, 3]) : 1)).map { _ in one(of: constants) }
@@ -59,21 +61,39 @@ private struct RandomRows {
         let columns = written.map { String($0.drop { $0 == "-" }) }
         let least = columns.firstIndex(of: "tags").map { $0 + 1 } ?? 0
         let fixed = Int.random(in: least...columns.count, using: &generator)
-        var terms = columns[..<fixed].map { condition(on: $0, isFixed: true) }
+        var terms = columns[..<fixed].map { condition(on: $0, isFixed: generator.chance(5, in: 6)) }
+        if least == 0, !terms.isEmpty, generator.chance(1, in: 10) { terms.removeFirst() }
         for _ in 0..<one(of: [0, 1, 1, 2]) where fixed < columns.count {
             terms.append(condition(on: columns[fixed], isFixed: false))
         }
         if generator.chance(1, in: 3) {
-            let other = condition(on: one(of: ["n", "l", "_key"]), isFixed: false)
-            terms.append(one(of: ["", "", "where_any="]) + other)
+            terms.append(
+                condition(on: one(of: ["n", "l", "a", "_key"]), isFixed: one(of: [false, true])))
         }
-        let order = written.dropFirst(one(of: [fixed, least])).map {
-            $0.first == "-" ? "\($0.dropFirst()).desc" : String($0)
+        for _ in 0..<one(of: [0, 0, 0, 0, 1, 2, 3]) {
+            let column = one(of: ["a", "n", "t", "l", columns[min(fixed, columns.count - 1)]])
+            terms.append("where_any=" + condition(on: column, isFixed: one(of: [false, true])))
         }
-        let own = (order + (order.isEmpty ? ["_key"] : one(of: [[], [], ["_key"], ["_key.desc"]])))
-            .joined(separator: ",")
-        let orders = [own, own, own, "n.desc,t", "_key", "_key.desc"].map { "order_by=" + $0 }
-        return terms + [one(of: orders + ["", "", "aggregates=count,sum.n,max.l"])]
+        let sortable = written.dropFirst(one(of: [fixed, least]))
+        let extreme = one(of: ["min.", "max."]) + (sortable.first?.drop { $0 == "-" } ?? "n")
+        let own = order(by: sortable)
+        let orders = [own, own, own, own, "n.desc,t", "_key", "_key.desc"].map { "order_by=" + $0 }
+        return terms + [
+            one(of: orders + ["", "", "aggregates=count,sum.n,max.l", "aggregates=" + extreme])
+        ]
+    }
+
+    /// An order that resembles these columns of an index.
+    private mutating func order(by written: ArraySlice<Substring>) -> String {
+        let flips = one(of: [[false], [false], [true], [true, false], [false, true]])
+        let order = written.prefix(one(of: [1, 3, 3])).enumerated().map { place, column in
+            let isDescending = (column.first == "-") != flips[place % flips.count]
+            return column.drop { $0 == "-" } + (isDescending ? ".desc" : "")
+        }
+        let last =
+            order.isEmpty
+            ? one(of: [["_key"], ["a"]]) : one(of: [[], [], [], ["_key"], ["_key.desc"], ["n"]])
+        return (order.map(String.init) + last).joined(separator: ",")
     }
 }
 
@@ -101,12 +121,12 @@ struct RandomQueryTests {
         var table = try Self.table(&random, isValid: isValid)
         let newest = table.version
         var indexedCount = 0
-        for _ in 0..<150 {
+        for _ in 0..<250 {
             let name = random.one(of: RandomRows.indexes)
             let terms = random.terms(for: name) + (isValid ? [] : ["invalid=null"])
             let text = terms.joined(separator: " ")
             let query = try IndexedTable.query(text)
-            let limit = query.isGrouped ? nil : random.one(of: [1, 5, 70])
+            let limit = query.isGrouped ? nil : random.one(of: [1, 3, 5, 70])
             table.version = UInt64.random(in: newest / 2...newest, using: &random.generator)
             table.limits = RuleLimits()
             // Without an origin, one step scans all keys forwards.

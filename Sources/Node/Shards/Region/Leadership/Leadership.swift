@@ -25,6 +25,7 @@ struct Leadership: Sendable {
     var preparation: SplitPreparation
     var records: RegionRecords
     var sections = IndexSections()
+    var knownSections: KnownSections?
     var postponed = PostponedWrites()
     /// The last entry with the record of the sections.
     var entryOfSections: UInt64 = 0

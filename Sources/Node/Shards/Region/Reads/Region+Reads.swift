@@ -220,22 +220,27 @@ extension Region {
         }
     }
 
-    /// Answers a short scan of versions from memory. Returns false if it needs a reader thread.
+    /// Answers a short read at a version from memory. Returns false if it needs a reader thread.
     mutating func scanInline(
         _ read: Transaction, at version: Timestamp, of view: any EngineView,
         for place: CommandPlace, at now: Now, on shard: inout ShardState
     ) -> Bool {
-        guard read.comparisons.isEmpty, read.then.count == 1, case .scan(let scan) = read.then[0],
-            scan.limit <= settings.entriesScannedInline, scan.delimiter == nil,
-            shard.readBytes < Limits.answerBytesPerTurn
+        guard shard.readBytes < Limits.answerBytesPerTurn,
+            let attempt = EngineRead(
+                inline: read, at: version, entriesMax: settings.entriesScannedInline)
         else { return false }
         let pending = PendingRead.answer(place, .transaction(read))
         do {
             let time = readTime(of: place.request, at: now, on: &shard)
             let workBefore = shard.unbilledWork
-            let found = try shard.readCached(.atVersion(read, version), view, at: time)
-            guard let found else {
-                shard.counters.readsCold += 1
+            let found = try shard.readCached(attempt, view, at: time)
+            guard let found, found.refusal != .tooMuchWork else {
+                // The client pays once for a query, and one that is merely long is not cold.
+                if case .bounded = attempt {
+                    shard.unbilledWork = workBefore
+                } else {
+                    shard.counters.readsCold += 1
+                }
                 return false
             }
             shard.noteRead(byteCount: found.byteCount)

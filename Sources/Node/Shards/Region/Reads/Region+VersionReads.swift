@@ -50,6 +50,10 @@ extension Region {
         let version =
             shard.requests[handle]?.granted ?? time.issueRead(recorded: recordedStart, at: now)
         if isOracle { keepReserve(at: now, on: shard) }
+        // Further steps and pages of a query will name this version.
+        if commands[0].isQuery, case .transaction(let step) = commands[0], step.asOf == .latest {
+            hold(VersionUse(.part, of: version), at: now)
+        }
         let entry =
             recordBound(for: version)
             ? proposals.nextEntry : lastEntry(affecting: commands, on: shard)

@@ -40,6 +40,7 @@ extension Region {
         admission.hasSections = !new.isEmpty
         admission.uniqueKeys = new.enforcing.map(\.keys)
         leadership?.sections = new
+        leadership?.knownSections = new.isEmpty ? nil : KnownSections(new)
         leadership?.records = records
         leadership?.builder.note(new, at: now)
     }

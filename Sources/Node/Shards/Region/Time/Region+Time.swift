@@ -157,6 +157,7 @@ extension Region {
     ) -> ReadTime {
         var time = shard.requests[request]?.time ?? firstTime(at: now)
         time.mayBeClosed = mayBeClosed
+        time.sections = leadership?.knownSections
         return time
     }
 

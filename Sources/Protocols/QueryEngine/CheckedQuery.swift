@@ -1,0 +1,308 @@
+/// Checks the text of a query: every name is resolved, and every constant is converted.
+internal import Base
+internal import JSONBytes
+internal import QuerySyntax
+
+struct CheckedQuery: Sendable {
+    typealias Column = Query.Column
+    typealias Aggregate = Query.Aggregate
+    typealias Order = Query.Order
+    typealias Output = Query.Output
+
+    var text: QueryText
+    /// The declared columns, then `_key`, `_version` and `_value` unless they are declared. The
+    /// other properties name columns by their places here.
+    private(set) var columns: [Column] = []
+    private(set) var selection: [Int] = []
+    private(set) var conditions: [Condition] = []
+    private(set) var alternatives: [Condition] = []
+    private(set) var order: [Order] = []
+    private(set) var groupColumns: [Int] = []
+    private(set) var aggregates: [Aggregate] = []
+    private(set) var outputs: [Output] = []
+    private var places = NamePlaces()
+
+    private static let valueName = Bytes("_value".utf8)
+    /// The names that a misspelt one is compared with. This may happen on an event loop.
+    private static let suggestionsMax = 128
+
+    init(_ text: QueryText) throws(QueryMistake) {
+        self.text = text
+        try checkSizes()
+        try declareColumns()
+        conditions = try checked(text.conditions, .conditions)
+        alternatives = try checked(text.alternatives, .alternatives)
+        if isGrouped { try group() } else { try select() }
+        var names = NamePlaces()
+        for output in outputs where !names.add(output.name) {
+            let part: QueryMistake.Part =
+                !isGrouped ? .select : aggregates.isEmpty ? .groupColumns : .aggregates
+            throw QueryMistake(
+                part, nil,
+                "The result would have two columns \(output.name.cited). Name it once.")
+        }
+        try sort()
+    }
+
+    var isGrouped: Bool { !text.aggregates.isEmpty || !text.groupColumns.isEmpty }
+
+    /// The members whose values the query needs, in ascending order.
+    var usedMembers: [Int] {
+        var isUsed = [Bool](repeating: false, count: columns.count)
+        for place in selection { isUsed[place] = true }
+        for place in groupColumns { isUsed[place] = true }
+        for each in conditions { isUsed[each.column] = true }
+        for each in alternatives { isUsed[each.column] = true }
+        for each in order where !isGrouped { isUsed[each.column] = true }
+        for case let place? in aggregates.lazy.map(\.column) { isUsed[place] = true }
+        return columns.indices.filter { isUsed[$0] && columns[$0].source == .member }
+    }
+
+    var usesWholeValue: Bool {
+        guard let place = columns.indices.last, columns[place].source == .value else {
+            return false
+        }
+        return selection.contains(place) || aggregates.contains { $0.column == place }
+            || conditions.contains { $0.column == place }
+            || alternatives.contains { $0.column == place }
+    }
+
+    /// The first program that understands all of the text.
+    var level: ProgramLevel {
+        if needsRelease7 { return .release7 }
+        return needsRelease5 ? .release5 : needsRelease4 ? .release4 : .release3
+    }
+
+    /// Whether it has a path, a time without a zone, or the order or the sum of a `float64`. An
+    /// earlier program would ignore a path, and return NULL.
+    private var needsRelease4: Bool {
+        func isFloat(_ place: Int?) -> Bool { place.map { columns[$0].type == .float64 } == true }
+        return groupColumns.contains(where: isFloat)
+            || conditions.contains { $0.isComparison && isFloat($0.column) }
+            || aggregates.contains { $0.operation != .count && isFloat($0.column) }
+            || columns.contains { $0.path != nil || $0.type == .localTimestamp }
+    }
+
+    /// History: (1) an earlier leader skips the unknown `where_any` or `order_by`, (2) the client
+    /// gets rows that it has excluded, or none.
+    private var needsRelease5: Bool {
+        !order.isEmpty || !alternatives.isEmpty || conditions.contains(where: \.isSearch)
+            || usesWholeValue || comparesLocalTimeWithZ
+    }
+
+    private var needsRelease7: Bool {
+        text.isPaged || text.index.map { $0 != QueryText.noIndex } == true
+            || aggregates.contains { $0.operation == .average }
+            || columns.contains { $0.type == .lowerText }
+    }
+
+    private var comparesLocalTimeWithZ: Bool {
+        zip(conditions, text.conditions).contains { condition, written in
+            columns[condition.column].type == .localTimestamp
+                && written.constants.contains { TimeCell.endsInZ($0) }
+        }
+    }
+
+    /// A `_version` that the client has declared as `int64` stays a number.
+    private func isQuoted(_ place: Int) -> Bool {
+        columns[place].source == .version && place >= text.columns.count
+    }
+
+    private func checkSizes() throws(QueryMistake) {
+        let all = text.conditions + text.alternatives
+        let part: QueryMistake.Part = text.alternatives.isEmpty ? .conditions : .alternatives
+        let constants = all.lazy.flatMap(\.constants)
+        let sizes: [(part: QueryMistake.Part, count: Int, limit: Int, unit: String)] = [
+            (.columns, text.columns.count, Limits.columnsPerQuery, "columns"),
+            (.select, text.selection?.count ?? 0, Limits.columnsPerQuery, "columns"),
+            (part, all.count, Limits.conditionsPerQuery, "conditions"),
+            (part, constants.count, Limits.constantsPerQuery, "constants"),
+            (
+                part, constants.reduce(0) { $0 + $1.count }, Limits.constantBytesPerQuery,
+                "bytes of constants"
+            ),
+            (.groupColumns, text.groupColumns.count, Limits.groupColumnsPerQuery, "columns"),
+            (.order, text.order.count, Limits.sortColumnsPerQuery, "columns"),
+            (.aggregates, text.aggregates.count, Limits.aggregatesPerQuery, "aggregates"),
+        ]
+        for size in sizes where size.count > size.limit {
+            throw QueryMistake(
+                size.part, nil,
+                "Has at most \(size.limit) \(size.unit); this one has \(size.count). Divide the "
+                    + "query, and give all parts the same version in at.")
+        }
+    }
+
+    private static func check(
+        name: Bytes, _ part: QueryMistake.Part, _ index: Int
+    ) throws(QueryMistake) {
+        guard name.count > Limits.columnNameBytes || !TextScan.isUTF8(name) else { return }
+        throw QueryMistake(
+            part, index, "A name must be text of at most \(Limits.columnNameBytes) bytes.")
+    }
+
+    private mutating func declareColumns() throws(QueryMistake) {
+        columns.reserveCapacity(text.columns.count + 3)
+        for (index, declared) in text.columns.enumerated() {
+            try Self.check(name: declared.name, .columns, index)
+            guard let type = ColumnType(name: declared.type) else {
+                throw QueryMistake(
+                    .columns, index,
+                    "\(Bytes(declared.type.utf8).cited) is no type. Use one of \(ColumnType.names)."
+                        + " A decimal has s <= p <= \(ExactNumber.precisionMax).")
+            }
+            guard places[declared.name] == nil else {
+                throw QueryMistake(
+                    .columns, index, "\(declared.name.cited) occurs twice. Declare it once.")
+            }
+            let source: Column.Source =
+                declared.name == Query.keyName
+                ? .key : declared.name == Query.versionName ? .version : .member
+            guard source != .key || type == .text || type == .bytes,
+                source != .version || type == .int64
+            else {
+                throw QueryMistake(
+                    .columns, index, "_key must be text or bytes, and _version must be int64.")
+            }
+            if let path = declared.path, source != .member || !QueryText.isValid(path: path) {
+                throw QueryMistake(
+                    .columns, index,
+                    source != .member
+                        ? "_key and _version have no path. Give the column another name."
+                        : "A path has at most \(Limits.partsPerPath) parts and "
+                            + "\(Limits.columnNameBytes) bytes. Read an outer object as json.")
+            }
+            add(Column(name: declared.name, type: type, source: source, path: declared.path))
+        }
+        add(Column(name: Query.keyName, type: .text, source: .key))
+        add(Column(name: Query.versionName, type: .int64, source: .version))
+        add(Column(name: Self.valueName, type: .json, source: .value))
+    }
+
+    private mutating func add(_ column: Column) {
+        if places.add(column.name) { columns.append(column) }
+    }
+
+    private func place(
+        of name: Bytes, _ part: QueryMistake.Part, _ index: Int
+    ) throws(QueryMistake) -> Int {
+        if let place = places[name] { return place }
+        let nearest = NearestName.find(
+            String(decoding: name.prefix(Bytes.citedCountMax), as: UTF8.self),
+            among: columns.suffix(Self.suggestionsMax).map {
+                String(decoding: $0.name, as: UTF8.self)
+            })
+        throw QueryMistake(
+            part, index,
+            "There is no column \(name.cited). "
+                + (nearest.map { "Did you mean \($0)?" } ?? "Declare it in columns, with its type.")
+        )
+    }
+
+    private func checked(
+        _ written: [QueryText.Condition], _ part: QueryMistake.Part
+    ) throws(QueryMistake) -> [Condition] {
+        try written.enumerated().map { (index, condition) throws(QueryMistake) in
+            let place = try place(of: condition.column, part, index)
+            return try Condition(condition, part, index, on: columns[place], at: place)
+        }
+    }
+
+    private mutating func sort() throws(QueryMistake) {
+        for (index, written) in text.order.enumerated() {
+            let column: Int
+            if !isGrouped {
+                column = try place(of: written.column, .order, index)
+                try columns[column].requireOrder(.order, index)
+            } else if let output = outputs.firstIndex(where: { $0.name == written.column }) {
+                column = output
+            } else {
+                let names = outputs.map(\.name.cited).joined(separator: ", ")
+                throw QueryMistake(
+                    .order, index,
+                    "The groups have no column \(written.column.cited). Use one of \(names).")
+            }
+            // A repeated column breaks no tie.
+            guard !order.contains(where: { $0.column == column }) else { continue }
+            order.append(Order(column: column, isDescending: written.isDescending))
+        }
+    }
+
+    private mutating func select() throws(QueryMistake) {
+        guard text.selection != nil || !text.columns.isEmpty else {
+            throw QueryMistake(
+                .columns, nil,
+                "Required: the names and types of members, unless select or aggregates is given. "
+                    + "martlet kv columns and GET /v1/columns list them.")
+        }
+        for (index, name) in (text.selection ?? text.columns.map(\.name)).enumerated() {
+            let place = try place(of: name, .select, index)
+            selection.append(place)
+            outputs.append(Output(name: name, type: columns[place].type, isQuoted: isQuoted(place)))
+        }
+    }
+
+    private mutating func group() throws(QueryMistake) {
+        guard text.selection == nil else {
+            throw QueryMistake(
+                .select, nil, "The result has the columns of group_by and aggregates. Leave it out."
+            )
+        }
+        for (index, name) in text.groupColumns.enumerated() {
+            let place = try place(of: name, .groupColumns, index)
+            try columns[place].requireOrder(.groupColumns, index)
+            groupColumns.append(place)
+            outputs.append(Output(name: name, type: columns[place].type, isQuoted: isQuoted(place)))
+        }
+        for (index, aggregate) in text.aggregates.enumerated() { try add(aggregate, index) }
+    }
+
+    private mutating func add(_ given: QueryText.Aggregate, _ index: Int) throws(QueryMistake) {
+        guard let operation = Aggregate.Operation(rawValue: given.operation) else {
+            throw QueryMistake(
+                .aggregates, index,
+                "\(Bytes(given.operation.utf8).cited) is no aggregate. Use count, sum, avg, min "
+                    + "or max.")
+        }
+        var name = Bytes(operation.rawValue.utf8)
+        var type = ColumnType.int64
+        var column: Int?
+        if let named = given.column {
+            let place = try place(of: named, .aggregates, index)
+            column = place
+            name += [UInt8(ascii: "_")] + named
+            type = try columns[place].type(of: operation, index)
+        } else if operation != .count {
+            throw QueryMistake(.aggregates, index, "\(operation.rawValue) needs a column.")
+        }
+        if let own = given.name { try Self.check(name: own, .aggregates, index) }
+        aggregates.append(Aggregate(operation: operation, column: column))
+        let isVersion = (operation == .min || operation == .max) && column.map(isQuoted) == true
+        outputs.append(Output(name: given.name ?? name, type: type, isQuoted: isVersion))
+    }
+}
+
+/// Numbers names in the order in which they are added. Most queries have so few that comparing
+/// them all is faster than hashing one.
+private struct NamePlaces {
+    private var first: [Key] = []
+    private var others: [Key: Int] = [:]
+
+    private static let comparedCount = 16
+
+    subscript(name: Bytes) -> Int? {
+        first.firstIndex(of: Key(name)) ?? (others.isEmpty ? nil : others[Key(name)])
+    }
+
+    /// Returns false if the name is known.
+    mutating func add(_ name: Bytes) -> Bool {
+        guard self[name] == nil else { return false }
+        if first.count < Self.comparedCount {
+            first.reserveCapacity(Self.comparedCount)
+            first.append(Key(name))
+        } else {
+            others[Key(name)] = first.count + others.count
+        }
+        return true
+    }
+}

@@ -1,0 +1,148 @@
+/// The ways in which a step of a query can find its rows through sections. Each step chooses from
+/// its own view, so an index may appear or disappear at any time.
+internal import Base
+internal import QueryEngine
+internal import QuerySyntax
+
+/// Some entries of one section.
+struct IndexChoice {
+    let section: IndexSection
+    let plan: IndexPlan
+
+    /// Why the section cannot serve these keys; nil if it can. History without the checks of the
+    /// keys: (1) a tenant queries its own part of the prefix, (2) the step walks through the
+    /// entries of all tenants, (3) its work reveals their values.
+    fileprivate static func obstacle(
+        of plan: IndexPlan?, in section: IndexSection, to request: KeyRange, isNamed: Bool
+    ) -> Obstacle? {
+        let keys = section.definition.keys
+        guard keys.intersection(request) == request else { return .otherKeys }
+        guard request == keys || plan?.isExact == true else { return .partOfPrefix }
+        guard let plan else { return .firstColumn }
+        return plan.obstacle.map { .ofPlan($0) }
+            ?? (isNamed && plan.isDoubtful ? .firstColumn : nil)
+    }
+
+    fileprivate enum Obstacle {
+        case otherKeys, partOfPrefix, firstColumn
+        case ofPlan(String)
+
+        func clause(about index: IndexDefinition) -> String {
+            switch self {
+            case .otherKeys: "the query has keys outside its prefix"
+            case .partOfPrefix:
+                "the query has only a part of its prefix, and where does not fix all its columns"
+            case .firstColumn: index.columns.obstacleOfFirstColumn
+            case .ofPlan(let clause): clause
+            }
+        }
+    }
+
+    /// The entries in the order of their keys, or with `leg` in the order of the query.
+    func entries(of rows: KeyRange, leg: IndexOrder.Leg? = nil, isReverse: Bool = false)
+        -> WantedEntries
+    {
+        WantedEntries(
+            plan.columns, of: rows, in: section, isReverse: isReverse || leg == .backwards,
+            windowPlace: leg == nil ? nil : plan.order?.place)
+    }
+
+    /// Every query evaluates the odd rows, because they may belong to its result, or fail it.
+    func oddEntries(of rows: KeyRange, isReverse: Bool = false) -> WantedEntries {
+        var odd = WantedEntries(Self.oddCells, of: rows, in: section, isReverse: isReverse)
+        odd.areAllOdd = rows.intersection(section.keys) == section.keys
+        return odd
+    }
+
+    private static let oddCells = [CellRanges(only: IndexSection.oddCells)]
+
+    func window(of leg: IndexOrder.Leg, before cutoff: Bytes?) -> KeyRange {
+        plan.order?.window(of: leg, before: cutoff) { VersionedSpace.append($0, to: &$1) } ?? .all
+    }
+}
+
+/// Entries that together propose all rows of a query.
+struct IndexRoute {
+    /// One, or one for each condition of `where_any`.
+    let choices: [IndexChoice]
+
+    var name: String { choices[0].section.definition.name }
+    var isDoubtful: Bool { choices[0].plan.isDoubtful }
+    var isListed: Bool { choices.allSatisfy(\.plan.isListed) }
+    var isOrdered: Bool { choices.contains { $0.plan.order != nil } }
+    /// Its plan, unless it has several.
+    var plan: IndexPlan? { choices.count == 1 ? choices[0].plan : nil }
+
+    /// The id of the unique index that has at most one row for it.
+    var uniqueIndex: Timestamp? {
+        guard choices.count == 1, choices[0].section.stage == .enforced,
+            choices[0].section.definition.isUnique, choices[0].plan.namesOneValue
+        else { return nil }
+        return choices[0].section.definition.id
+    }
+
+    /// The routes that are worth a try, the most promising first. Without any, the step scans.
+    /// Only an index that the query names can fail it.
+    static func all(
+        through sections: [IndexSection], for query: Query, over range: KeyRange
+    ) throws(QueryFailure) -> [IndexRoute] {
+        let named = query.namedIndex
+        let sections = sections.filter {
+            $0.stage != .removing && (named == nil || named == $0.definition.name)
+        }
+        func isReady(_ choice: IndexChoice) -> Bool {
+            choice.section.isComplete && choice.section.keys.intersection(range) == range
+        }
+        let plain = choices(among: sections, for: query)
+        let branches = (0..<query.alternativeCount).map {
+            choices(among: sections, for: query, alternative: $0)
+        }
+        let hasUnion = !branches.isEmpty && !branches.contains(where: \.isEmpty)
+        guard named == nil || !plain.isEmpty || hasUnion else {
+            throw .indexUnusable(reason: obstacle(of: sections.first, to: query))
+        }
+        var routes: [IndexRoute] = []
+        for choice in plain where isReady(choice) {
+            let route = IndexRoute(choices: [choice])
+            if route.uniqueIndex != nil { return [route] }
+            guard !routes.contains(where: { $0.choices[0].plan.makesNeedless(choice.plan) }) else {
+                continue
+            }
+            routes.append(route)
+        }
+        let union = branches.compactMap { $0.first(where: isReady) }
+        if hasUnion, union.count == branches.count {
+            routes.insert(IndexRoute(choices: union), at: routes.count { !$0.isDoubtful })
+        }
+        // A step that continues at a position must find the same route again.
+        return named == nil ? routes : Array(routes.prefix(1))
+    }
+
+    /// The sections that fit a query, in the order of their ranks.
+    private static func choices(
+        among sections: [IndexSection], for query: Query, alternative: Int? = nil
+    ) -> [IndexChoice] {
+        let (request, isNamed) = (query.scope.origin ?? .all, query.namedIndex != nil)
+        var fitting: [IndexChoice] = []
+        for section in sections {
+            guard let plan = IndexPlan(query, section.definition.columns, alternative: alternative),
+                IndexChoice.obstacle(of: plan, in: section, to: request, isNamed: isNamed) == nil
+            else { continue }
+            fitting.append(IndexChoice(section: section, plan: plan))
+        }
+        fitting.sort {
+            $0.plan.rank == $1.plan.rank
+                ? $0.section.definition.name < $1.section.definition.name
+                : $0.plan.rank > $1.plan.rank
+        }
+        return fitting
+    }
+
+    private static func obstacle(of section: IndexSection?, to query: Query) -> String {
+        guard let section else { return "no index of that name covers all keys of the query" }
+        let plan = IndexPlan(query, section.definition.columns)
+        let obstacle = IndexChoice.obstacle(
+            of: plan, in: section, to: query.scope.origin ?? .all, isNamed: true)
+        return (obstacle ?? .firstColumn).clause(about: section.definition)
+    }
+}
