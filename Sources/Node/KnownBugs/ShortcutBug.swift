@@ -14,8 +14,6 @@ package enum ShortcutBug: String, CaseIterable, Hashable, Sendable {
     case statusKeepsEndedLease
     /// The directory learns the range and the leader of a region only at the end of the turn.
     case summaryWaitsForEndOfTurn
-    /// The reads of a turn keep their view although an entry was applied.
-    case sharedViewMissesWrite
     /// A shard keeps the view of its reads after the end of the turn.
     case sharedViewOutlastsTurn
     /// A grant serves the calls of a request that was sent after its own.

@@ -24,7 +24,6 @@ extension RegionRules {
     var boundsStoredResults: Bool { !mutations.has(.storedResultsAreUnbounded) }
     var joinedPrimariesTakeTimestamps: Bool { !mutations.has(.joinedPrimaryKeepsStart) }
     var groupsNameAllKeys: Bool { !mutations.has(.groupNamesFirstMember) }
-    var writesEndSharedView: Bool { !mutations.has(.sharedViewMissesWrite) }
     var turnsEndSharedView: Bool { !mutations.has(.sharedViewOutlastsTurn) }
 
     /// Every answer without an entry needs the lease or a read index, also a grant.
