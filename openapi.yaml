@@ -1115,8 +1115,8 @@ paths:
         `violated` index again. Another definition under the same name is 409 `index_exists`.
 
         With `unique`, a write that would give two keys the same values gets 409 `unique_violation`,
-        and one whose value does not fit the columns gets 422 `type_mismatch`. A unique index and a
-        restore of its keys exclude each other (409 `restore_conflict`).
+        and one whose value does not fit the columns gets 422 `type_mismatch`. A unique index cannot
+        be declared during a restore of its keys (409 `restore_conflict`).
 
         Needs the role `admin`. The first index needs all stores reachable and upgraded (503
         `store_outdated`); afterwards no node can return to a version without indexes.
@@ -2021,7 +2021,7 @@ paths:
         listRestores.
 
         A cut or damaged file is `backup_invalid`. The conflicts are `range_not_empty`, `backup_chain`,
-        `clock_behind` and `restore_conflict`. The request timeout applies to each block.
+        `clock_behind`, `restore_conflict` and `unique_violation`. The request timeout applies to each block.
       parameters:
         - { $ref: '#/components/parameters/RestoreReplace' }
         - { $ref: '#/components/parameters/RestoreMore' }

@@ -38,6 +38,7 @@ extension Command {
         case .transaction(let transaction): transaction.level
         // A leader of an earlier release would give the lock its start timestamp as `minCommit`.
         case .commitStep(.prewrite(let part)) where part.isJoined: max(.release7, part.work.level)
+        case .commitStep(.prewrite(let part)) where part.work.restoringUndo != nil: .release8
         case .commitStep(.prewrite(let part)): part.work.isUndo ? .release7 : part.work.level
         case .commitStep(.probe), .commitStep(.listCells): .release7
         case .commitStep, .rangeDeletion: .release2

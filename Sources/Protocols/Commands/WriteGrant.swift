@@ -78,7 +78,8 @@ extension Command {
         switch self {
         case .raw(let raw): raw.isWrite
         case .transaction(let work): work.isWrite && work.restoringUndo == nil
-        case .commitStep(.prewrite(let part)): part.revisedAt == nil
+        case .commitStep(.prewrite(let part)):
+            part.revisedAt == nil && part.work.restoringUndo == nil
         case .rangeDeletion(let step): step.action.isPrepare
         case .commitStep, .feed, .restore, .open, .index: false
         }

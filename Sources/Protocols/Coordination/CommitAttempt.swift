@@ -19,6 +19,7 @@ struct CommitAttempt: Sendable {
     var prepared: [PreparedPart?]
     private var answerBytes = 0
     private var patchedBytes = 0
+    private(set) var undoneBytes = 0
     var stepsInFlight = 0
     /// The outcome of a transaction that cannot commit.
     var failure: TransactionOutcome?
@@ -46,6 +47,7 @@ struct CommitAttempt: Sendable {
         if revision != nil, prepared[part].map(found.claimsMore) == true { hasLateClaims = true }
         prepared[part] = found
         if found.minCommit == nil { isAsync = false }
+        undoneBytes += found.undoneBytes
         patchedBytes += found.outcome.patchedBytes
         if hasPatchedTooMuch, found.outcome.failure == nil {
             prepared[part]?.outcome.failure = .notPatched(PatchFailure(.commitTooLarge), key: nil)

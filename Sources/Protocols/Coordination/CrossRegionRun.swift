@@ -18,7 +18,7 @@ package struct CrossRegionRun: Sendable {
         package var commands: [Command]
         /// Set when a read is repeated, because a stale replica would return the same again.
         package var isLinearizable = false
-        /// Set for a single write that its leader has returned as `blocked`.
+        /// Set for one transaction of writes that their leaders have returned as `blocked`.
         package var needsLocks = false
         /// The positions of the commands in the run.
         fileprivate var indices: [Int]
@@ -109,39 +109,36 @@ package struct CrossRegionRun: Sendable {
             }
             return
         }
-        if part.needsLocks { endBlocked(part.indices[0], with: outcomes[0]) }
-        var again: [Int] = []
-        for (index, outcome) in zip(part.indices, outcomes) {
+        receive(outcomes, ofCommands: part, isReturned: isReturned)
+    }
+
+    private mutating func receive(_ outcomes: [Outcome], ofCommands part: Part, isReturned: Bool) {
+        let ending =
+            part.needsLocks
+            ? blocked.receive(outcomes[0], of: part.indices, in: commands)
+            : BlockedWrites.Ending(outcomes: zip(part.indices, outcomes).map { ($0, $1) })
+        var (again, stop) = (ending.doubtful, Refusal?.none)
+        for (index, outcome) in ending.outcomes {
             if outcome.isBlocked {
-                blocked.add(index, of: commands[index].versionedExtent?.start ?? .least)
+                blocked.add(index)
             } else if isReturned, outcome.letsSendAgain {
                 again.append(index)
             } else {
                 known[index] = outcome.counted(in: &answerBytes)
+                if outcome.stopsBlockedWrites { stop = outcome.definiteRefusal ?? .noLeader }
             }
         }
         if !again.isEmpty { waiting.append(again) }
+        guard let stop, blocked.hasBegun else { return }
+        for other in blocked.takeWaiting() { known[other] = .refused(stop) }
     }
 
     /// Sends no further part. The run ends when the parts in flight have ended.
     package mutating func abandon() { isAbandoned = true }
 
-    /// Ends a blocked write. If its outcome is unknown, the waiting writes are refused, because
-    /// none may overtake a write that can still be applied. They are also refused if a leader or
-    /// capacity is lacking, because each would only wait for the same refusal.
-    private mutating func endBlocked(_ index: Int, with outcome: Outcome) {
-        blocked.end(index)
-        switch outcome.refusal {
-        case .outcomeUnknown?, .noLeader?, .overloaded?, .limitsUsedUp?:
-            let refusal = outcome.definiteRefusal ?? .noLeader
-            for other in blocked.takeWaiting() { known[other] = .refused(refusal) }
-        default: break
-        }
-    }
-
     private mutating func nextWrites(_ map: RegionMap) -> Part? {
-        if waiting.isEmpty, partsInFlight == blocked.runningCount, let index = blocked.next() {
-            return Part(commands: [commands[index]], needsLocks: true, indices: [index])
+        if waiting.isEmpty, partsInFlight == 0, let next = blocked.next(of: commands) {
+            return Part(commands: [next.command], needsLocks: true, indices: next.indices)
         }
         guard partsInFlight < Limits.regionsWrittenAtOnce, let indices = waiting.popLast() else {
             return nil

@@ -32,7 +32,7 @@ package import Transactions
 package struct TwoPhaseCommit: Sendable {
 
     /// nil after the answer, which frees the values.
-    private(set) var plan: CommitPlan?
+    var plan: CommitPlan?
     private var anchors: [Key]
     /// See `CommitPlan.isSmall`.
     package let isSmall: Bool
@@ -40,6 +40,7 @@ package struct TwoPhaseCommit: Sendable {
     var phase = Phase.done
     var attempt = CommitAttempt()
     private(set) var branch = CommitPlan.Branch.then
+    var widened = WidenedUndo()
     private var isInKeyOrder = false
     private var hasMetAlias = false
     /// When the next heartbeat is due, or the wait for a rollback ends.
@@ -135,8 +136,8 @@ package struct TwoPhaseCommit: Sendable {
 
     private mutating func resetAttempt() {
         attempt = CommitAttempt(partCount: anchors.count)
-        // No single part knows that the second branch is the right one.
-        attempt.isAsync = allowsAsyncCommit && branch == .then
+        // No single part knows that the second branch is the right one, or the result of an undo.
+        attempt.isAsync = allowsAsyncCommit && branch == .then && widened.avoided == nil
         if attempt.isAsync { attempt.writes = plan?.writtenRanges(branch) }
     }
 
@@ -209,6 +210,9 @@ package struct TwoPhaseCommit: Sendable {
         _ prepared: PreparedPart, ofPart part: Int, _ effects: inout [Effect]
     ) {
         attempt.note(prepared, ofPart: part)
+        if let failure = widened.avoided, attempt.undoneBytes > Limits.widenedUndoBytes {
+            return fail(failure, &effects)
+        }
         if !prepared.outcome.conflicts.isEmpty {
             let failure = TransactionOutcome(conflicts: prepared.outcome.conflicts)
             // The primary may have no lock yet, and has no outcome to record.
@@ -361,7 +365,7 @@ package struct TwoPhaseCommit: Sendable {
         if pauseEnd == nil { beginAttempt(&effects) } else { phase = .pausing }
     }
 
-    private mutating func answer(_ outcome: Outcome, _ effects: inout [Effect]) {
+    mutating func answer(_ outcome: Outcome, _ effects: inout [Effect]) {
         if plan.take() != nil { effects.append(.answer(outcome)) }
     }
 

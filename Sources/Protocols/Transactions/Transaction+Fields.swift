@@ -13,6 +13,7 @@ extension Transaction {
         var hold: KeyHold?
         var needsTimestamp = false
         var isIssued = false
+        var isJoint = false
     }
 
     package static func == (a: Self, b: Self) -> Bool { a.storage == b.storage }
@@ -73,6 +74,13 @@ extension Transaction {
     package var isIssued: Bool {
         get { storage[0].isIssued }
         set { storage[0].isIssued = newValue }
+    }
+
+    /// Whether its operations are independent writes of a batch (`BlockedWrites`). Only their
+    /// gateway knows that.
+    package var isJoint: Bool {
+        get { storage[0].isJoint }
+        set { storage[0].isJoint = newValue }
     }
 
     /// See `requireTimestamp`.

@@ -96,6 +96,20 @@ package struct UndoResult: Hashable, Sendable {
     package var rest: KeyRange?
 
     package init(target: Timestamp) { self.target = target }
+
+    /// The result of an undo in two phases. The next request passes the later pieces again, and
+    /// counts their kept keys.
+    /// - Parameter first: the keys of the first piece.
+    init(of pieces: [OperationResult], in range: KeyRange, first: KeyRange) {
+        let results = pieces.compactMap(\.undone)
+        self = results[0]
+        for result in results.dropFirst() {
+            restored += result.restored
+            deleted += result.deleted
+        }
+        guard let next = rest?.start ?? first.end, range.contains(next) else { return }
+        rest = KeyRange(start: next, end: range.end)
+    }
 }
 
 package enum OperationResult: Hashable, Sendable {
@@ -135,6 +149,8 @@ package enum OperationResult: Hashable, Sendable {
         case .missing, .counted, .rangeDeleted, .incremented, .touched, .expired, .unlocked: 0
         }
     }
+
+    package var undone: UndoResult? { if case .undone(let result) = self { result } else { nil } }
 
     /// False for the result of a blind write, which `settleOwn` would only copy.
     var mayHaveOwnValue: Bool {
@@ -220,6 +236,10 @@ package struct TransactionOutcome: Hashable, Sendable {
     package var failure: Failure?
     /// The outcome is that of an earlier request with the same `Idempotency-Key`.
     package var isReplayed = false
+    /// The rows for which a joint transaction or a block of a restore has failed as `notUnique`.
+    /// They never leave the gateway of its coordinator. A block also has the result that it would
+    /// have had.
+    @Rare package var refusedRows: [RefusedRow]?
 
     /// Whether the transaction took effect, if only by reading.
     package var isCommitted: Bool {

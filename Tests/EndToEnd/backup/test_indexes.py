@@ -12,8 +12,8 @@ def test_a_restore_gives_back_a_unique_index(new_cluster, tmp_path):
     declare(node, UNIQUE)
     run([node], "backup", file)
     add_users(node, z="eve", a="zoe")
-    assert b"index remove email" in run([node], "restore", file, "--replace", status=65).stderr
-    assert holders(node, "zoe") == ["users/a"]
+    run([node], "restore", file, "--replace")
+    assert holders(node, "zoe") == ["users/z"]
     remove(node)
     run([node], "restore", file, "--replace")
     assert node.get("/v1/indexes/email")["state"] == "ready"

@@ -129,6 +129,17 @@ def test_a_batch_keeps_its_order(users, other):
     assert mails(users) == {"u/a": "bob"}
 
 
+def test_the_claims_of_a_batch_share_a_commit(users):
+    keys = [f"{RACERS[number % 12]}{number}" for number in range(100)]
+    ops = [put(key, f"m{number}") | {"if_absent": True} for number, key in enumerate(keys)]
+    results = users.succeed("POST", "/v1/batch?timeout_ms=60000", {"ops": ops})["results"]
+    assert len({each["version"] for each in results}) == 1
+    shift = [put(key, f"m{number + 1}") for number, key in enumerate(keys)]
+    assert batch(users, *shift[:-1]) == ["unique_violation"] * 99
+    assert not any(batch(users, *reversed(shift)))
+    assert mails(users) == {key: f"m{number + 1}" for number, key in enumerate(keys)}
+
+
 @pytest.mark.parametrize("is_batch", [False, True])
 def test_a_claim_waits_for_an_open_transaction(spread, users, is_batch):
     def waits():
@@ -167,14 +178,14 @@ def test_an_undo_claims_what_it_restores(spread, users):
     assert "unique index email" in result.stderr and "u/a" not in mails(users)
 
 
-def test_an_undo_says_how_to_reverse_a_swap_across_regions(spread, users):
-    version = write(users, put("u/a", "ada"), put("u/z", "bob"))
-    write(users, put("u/a", "bob"), put("u/z", "ada"))
-    undo = "kv", "undo", "--prefix", "u/", "--to", version
-    assert "delete both" in spread.run(*undo).stderr
-    write(users, delete("u/a"), delete("u/z"))
-    spread.command(*undo)
-    assert mails(users) == {"u/a": "ada", "u/z": "bob"}
+@pytest.mark.parametrize("headers", [{}, {"Idempotency-Key": "swap"}])
+def test_an_undo_reverses_a_swap_across_regions(users, headers):
+    version = write(users, put("u/a", "ada"), put("u/i", "eve"), put("u/z", "bob"))
+    write(users, put("u/a", "eve"), put("u/i", "bob"), put("u/z", "ada"))
+    first = users.succeed("POST", "/v1/undo", {"prefix": "u/", "version": version}, headers)
+    assert first["restored"] == 3 and mails(users) == mails(users, at=version)
+    second = users.succeed("POST", "/v1/undo", first["next"])
+    assert (second["restored"], second["kept"]) == (0, 0)
 
 
 def test_an_expiry_frees_the_value(users):

@@ -51,6 +51,9 @@ import Transactions
         var probe = Probe(part.claims[0], of: Self.version)
         probe.doubts = Probe.Doubts(locks: [Self.lock], expired: [Key([8])])
         probe.doubts?.willEnd = true
+        (probe.namesHolders, part.undoneBytes) = (true, 70)
+        var named = ProbeReport()
+        named.holders = [Holder(Key([9]), of: claim), Holder(.least, of: claim, isLeaving: true)]
         let listing = CellListing(index: Self.version, keys: keys, after: claim, limit: 3)
         for step in [CommitStep.probe(probe), .listCells(listing)] {
             let sent = RegionRequest(
@@ -64,12 +67,27 @@ import Transactions
         let outcomes: [StepOutcome] = [
             .prepared(part), .probed(ProbeReport()), .probed(ProbeReport(refused: claim.row)),
             .probed(ProbeReport(doubts: Probe.Doubts(), rest: keys)), .listed(CellPage()),
-            .listed(CellPage(rows: [claim], last: claim, rest: keys)),
+            .listed(CellPage(rows: [claim], last: claim, rest: keys)), .probed(named),
         ]
         let sent = RegionReply(number: 1, outcomes: outcomes.map { .commitStep($0) })
         var received: [Outcome] = []
         if case .reply(let reply) = try Self.transmit(.reply(sent)) { received = reply.outcomes }
         #expect(received == sent.outcomes)
+    }
+
+    @Test func theBlockOfARestoreIsPrewrittenAtLevel12() throws {
+        var undo = Transaction.Undo(range: .all)
+        undo.source = RestoreSource(RestoreBlock(), attempt: Self.version)
+        let part = Prewrite(
+            id: Self.primary, primary: Self.primary, work: Transaction(then: [.undo(undo)]),
+            canWait: true)
+        let sent = RegionRequest(
+            number: 1, deadline: .origin, commands: [.commitStep(.prewrite(part))])
+        var received: [Command] = []
+        if case .request(let request) = try Self.transmit(.request(sent)) {
+            received = request.commands
+        }
+        #expect(received == sent.commands && sent.commands[0].level == .release8)
     }
 
     @Test func outcomes() throws {

@@ -38,7 +38,9 @@ package struct ServerProblem {
                         : "curl -v \(origin)/"), status ?? .unreachable)
         }
         let status = status ?? exitStatus
-        let detail = historyLimit ?? detail
+        var detail = historyLimit ?? detail
+        // The refusals of a unique index name the key only in a member.
+        if member("index") != nil, let key = member("key") { detail? += " The key is \(key)." }
         if json {
             emit(completed(advice, status), before: status)
             return CommandFailure(status)

@@ -63,7 +63,6 @@ struct RestoreEnding {
             let isForeign = stores.text("cluster_id") != backup.cluster
             try await reportTokens(isForeign: isForeign)
             if !command.withConfiguration { try await reportConfiguration(isForeign: isForeign) }
-            if command.dryRun, !command.withoutKeys { try await reportUniqueIndexes() }
         } catch {
             warn(
                 "tokens, settings or quotas may be left out: \(error.diagnosis?.fact ?? "")",
@@ -122,17 +121,6 @@ struct RestoreEnding {
         let failure = call.failure(of: index, command.form, next: repetition(with: nil))
         guard let cause = failure?.diagnosis else { return }
         report(Diagnosis(.warning, cause.code, cause.fact, advice: cause.advice), format: .text)
-    }
-
-    private func reportUniqueIndexes() async throws(CommandFailure) {
-        for index in try ofRestoredKeys(await SavedIndex.all(of: server)) where index.isUnique {
-            let name = TextTable.printable(index.item.name)
-            let warning = Diagnosis(
-                .warning, ProblemCode.restoreConflict.rawValue,
-                "the unique index \(name) would refuse this restore",
-                advice: server.command("index remove \(name)", because: "first"))
-            report(warning, format: .text)
-        }
     }
 
     // MARK: Settings and quotas

@@ -116,6 +116,33 @@ extension Problem {
         "An incremental backup lacks the values that have not changed, so it cannot be compared. "
             + "Use dry_run with a full backup.")
 
+    package static let tooManyPostponedRows = Problem(
+        .overloaded,
+        "Too many rows of the backup had to wait until others gave up their values in a unique "
+            + "index. These values are free now, so send the file once more.",
+        limit: Limits.postponedBlockBytes)
+
+    package static func backupIsDuplicate(at key: Key, in index: String) -> Problem {
+        var problem = Problem(
+            .uniqueViolation,
+            "Another key has the values that a key of the backup has in the unique index "
+                + "\(index). All rows are loaded except such duplicates, which are missing. "
+                + "Change the other key, which a query finds. If it is in the backup too, remove "
+                + "the index."
+        )
+        (problem.index, problem.key) = (index, key.bytes)
+        return problem
+    }
+
+    package static func backupIsOdd(at key: Key, in index: String) -> Problem {
+        var problem = Problem(
+            .typeMismatch,
+            "The value of a key in the backup does not fit the unique index \(index). Remove "
+                + "the index, and declare it again when you have restored and corrected the rows.")
+        (problem.index, problem.key) = (index, key.bytes)
+        return problem
+    }
+
     /// - Parameters:
     ///   - other: the restore that is in the way.
     ///   - file: the header of the request's file.

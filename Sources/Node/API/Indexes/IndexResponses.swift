@@ -135,12 +135,11 @@ extension Problem {
         let advice =
             index.stage == .removing
             ? "Wait until its removal has ended (martlet index list)."
-            : "Remove it first (martlet index remove \(index.name)). martlet restore declares the "
-                + "indexes of the backup afterwards."
+            : "Upgrade all stores, or remove the index first (martlet index remove \(index.name))."
         var problem = Problem(
             .restoreConflict,
-            "The unique index \(index.name) has keys of this restore, which may pass through "
-                + "duplicates. Nothing was done. \(advice)")
+            "The unique index \(index.name) has keys of this restore, and a store of an earlier "
+                + "release cannot keep them unique. Nothing was done. \(advice)")
         problem.index = index.name
         return problem
     }

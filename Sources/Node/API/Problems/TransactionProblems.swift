@@ -65,8 +65,8 @@ extension Problem {
     fileprivate static func notUnique(_ key: Key, in index: String, isUndo: Bool) -> Problem {
         let advice =
             isUndo
-            ? "The undo has stopped there. Undo or change the other key first, which a query "
-                + "finds. If the two have swapped their values, delete both, and repeat the undo."
+            ? "The undo has stopped there, because it cannot free them. Change or delete the other "
+                + "key, which a query finds, and repeat the undo."
             : "Nothing was written. Choose other values, or change the other key first. "
                 + "A query finds it."
         var problem = Problem(

@@ -60,6 +60,7 @@ package struct RestoreRun: Sendable {
     private var renewals = 0
     private var reportedAt = Instant.origin
     private var summary = RestoreSummary()
+    private var postponed = PostponedBlocks()
 
     private enum AfterOpening: Sendable {
         case fail(Problem)
@@ -167,6 +168,7 @@ package struct RestoreRun: Sendable {
             return call(.restore(.table(RestoreChange(.report, restore))))
         }
         guard callsInFlight == 0 else { return }
+        if let block = try postponed.next() { return call(block) }
         guard !request.isDryRun else { return end(.success(summary)) }
         guard request.appliesSettings, let settings = try input.header()?.settings else {
             return endFile()
@@ -228,10 +230,10 @@ package struct RestoreRun: Sendable {
                 throw indexes.first.map(Problem.restoreMeets) ?? .unexpectedOutcome
             case .transaction where phase == .configuring: endFile()
             case .transaction(let done):
-                guard case .undone(let result)? = done.results.first else {
-                    throw .unexpectedOutcome
+                guard done.failure == nil, let result = done.results.first?.undone else {
+                    return call(try postponed.reduce(command, after: done))
                 }
-                follow(result, of: command)
+                follow(postponed.corrected(result, of: command), of: command)
             case .refused(.diskFull) where phase == .checkingRoom:
                 throw Problem(.diskFull, "A disk is full. Nothing was done; make room.")
             case .refused(.restoring): throw problem(.superseded)
@@ -348,17 +350,6 @@ package struct RestoreRun: Sendable {
             }
             visitNext()
         }
-    }
-}
-
-extension Command {
-    /// The same block for the keys that a region has left.
-    fileprivate func loading(_ rest: KeyRange) -> Command {
-        if case .restore(.load(_, let source, let dryRun)) = self {
-            return .restore(.load(rest, source, dryRun: dryRun))
-        }
-        guard case .transaction(let transaction) = self else { return self }
-        return .transaction(Transaction(then: transaction.then.map { $0.restricted(to: rest) }))
     }
 }
 

@@ -210,7 +210,7 @@ extension CommitLimits {
         guard run.count == 1, case .transaction(let transaction) = run[0], transaction.isWrite
         else { return nil }
         var undone: KeyRange?
-        if needsLocks, case .undo(let undo)? = transaction.then.first, undo.source == nil {
+        if needsLocks, case .undo(let undo)? = transaction.then.first {
             undone = regions.firstPiece(of: undo.range, in: .versioned)
         }
         return CommitPlan(

@@ -10,14 +10,15 @@ internal import Messages
 internal import Transactions
 
 extension Gateway {
-    /// Continues a run of which locks have stopped at least one write.
+    /// Continues a run of which locks have stopped at least one write. A joint transaction is cut
+    /// instead, so that the writes before the stopped one do not wait (`BlockedWrites`).
     /// - Parameter inParts: whether it is a two-phase commit.
     mutating func waitForLocks(
         _ handle: CommandExchange.Handle, after outcomes: [Outcome], inParts: Bool = false,
         at now: Now, into effects: inout Effects
     ) {
         guard let exchange = requests[handle], exchange.patience == .client,
-            case .transaction(let work)? = exchange.run.first
+            case .transaction(let work)? = exchange.run.first, !work.isJoint
         else { return proceed(handle, with: outcomes, at: now, into: &effects) }
         func refusing(_ refusal: Refusal) -> [Outcome] {
             outcomes.map { $0.heldKey == nil ? $0 : .refused(refusal) }

@@ -15,6 +15,8 @@ struct ClaimRecord {
     private var last: Claim?
     private var limit = 0
     private var isHidden = false
+    private var namesHolders = false
+    private var holders: [Holder] = []
 
     init(_ claims: IndexClaims) {
         (index, name, keys, rows) = (claims.index, claims.name, claims.keys, claims.all)
@@ -23,11 +25,12 @@ struct ClaimRecord {
 
     init(_ probe: Probe) {
         self.init(probe.claims)
-        (start, doubts) = (probe.start, probe.doubts)
+        (start, doubts, namesHolders) = (probe.start, probe.doubts, probe.namesHolders)
     }
 
     init(_ report: ProbeReport) {
         (refused, doubts, keys) = (report.refused, report.doubts, report.rest)
+        holders = report.holders
     }
 
     init(_ listing: CellListing) {
@@ -42,7 +45,12 @@ struct ClaimRecord {
         return claims
     }
 
-    var report: ProbeReport { ProbeReport(refused: refused, doubts: doubts, rest: keys) }
+    var report: ProbeReport {
+        var report = ProbeReport(refused: refused, doubts: doubts, rest: keys)
+        report.holders = holders
+        return report
+    }
+
     var page: CellPage { CellPage(rows: rows, last: last, rest: keys) }
     var listing: CellListing {
         CellListing(index: index, keys: keys ?? .all, after: last, limit: limit)
@@ -50,7 +58,7 @@ struct ClaimRecord {
 
     var probe: Probe {
         var probe = Probe(claims, of: start)
-        probe.doubts = doubts
+        (probe.doubts, probe.namesHolders) = (doubts, namesHolders)
         return probe
     }
 
@@ -69,6 +77,14 @@ struct ClaimRecord {
             bytes.appendField(11, varint: UInt64(limit))
             bytes.appendField(12, bool: isHidden)
             bytes.appendField(13, bool: doubts?.willEnd == true)
+            bytes.appendField(14, bool: namesHolders)
+            for holder in holders {
+                bytes.appendMessage(15) { bytes in
+                    Self.append(holder.claim, 1, to: &bytes)
+                    bytes.appendField(2, bytes: holder.row.bytes)
+                    bytes.appendField(3, bool: holder.isLeaving)
+                }
+            }
         }
     }
 
@@ -90,6 +106,8 @@ struct ClaimRecord {
             case 11: limit = try reader.count(field)
             case 12: isHidden = try reader.bool(field)
             case 13: found.willEnd = try reader.bool(field)
+            case 14: namesHolders = try reader.bool(field)
+            case 15: holders.append(try Self.holder(reader.message(field)))
             default: try reader.skip(field)
             }
         }
@@ -101,6 +119,20 @@ struct ClaimRecord {
             bytes.appendField(1, bytes: claim.cells)
             bytes.appendField(2, bytes: claim.row.bytes)
         }
+    }
+
+    private static func holder(_ reader: WireReader) throws(DecodeError) -> Holder {
+        var reader = reader
+        var (wanted, row, isLeaving) = (Claim([], by: .least), Bytes(), false)
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: wanted = try claim(reader.message(field))
+            case 2: row = try reader.copied(field)
+            case 3: isLeaving = try reader.bool(field)
+            default: try reader.skip(field)
+            }
+        }
+        return Holder(Key(row), of: wanted, isLeaving: isLeaving)
     }
 
     private static func claim(_ reader: WireReader) throws(DecodeError) -> Claim {

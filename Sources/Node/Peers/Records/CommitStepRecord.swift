@@ -108,7 +108,7 @@ enum CommitStepRecord {
             var request = TimestampRequest(count: count, holds: held, writes: writes)
             request.isBackground = isBackground
             return .grant(request)
-        case (.prewrite, let id?, let primary?) where work.restoringUndo == nil:
+        case (.prewrite, let id?, let primary?):
             var prewrite = Prewrite(id: id, primary: primary, work: work, canWait: canWait)
             (prewrite.isAsync, prewrite.secondaries) = (isAsync, secondaries)
             (prewrite.revisedAt, prewrite.writes) = (revisedAt, writes)
@@ -152,6 +152,7 @@ enum StepOutcomeRecord {
                 bytes.appendField(5, optionalVarint: part.validUntil?.milliseconds)
                 bytes.appendField(6, varint: part.excess?.rawValue ?? 0)
                 bytes.appendField(8, optionalVarint: part.minCommit?.rawValue)
+                bytes.appendField(12, varint: UInt64(part.undoneBytes))
                 for claims in part.claims { ClaimRecord(claims).append(11, to: &bytes) }
             case .probed(let report):
                 bytes.appendField(1, varint: Kind.probed.rawValue)
@@ -207,6 +208,7 @@ enum StepOutcomeRecord {
             case 9: secondaries.append(Key(try reader.copied(field)))
             case 10: results = try reader.copied(field)
             case 11: claims.append(try ClaimRecord(reading: reader.message(field)))
+            case 12: part.undoneBytes = try reader.count(field)
             case 40: grant.isIndexed = try reader.bool(field)
             default: try reader.skip(field)
             }

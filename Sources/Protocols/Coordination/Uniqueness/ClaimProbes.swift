@@ -15,11 +15,15 @@ struct ClaimProbes: Sendable {
         case pause(Duration)
         case commit
         case fail(TransactionOutcome.Failure)
+        /// The same with all rows that the named holders refuse, and the map of the probes.
+        case refuseRows([RefusedRow], RegionMap)
         /// Roll back, and begin again after a pause.
         case giveWay
         case refuse(Refusal)
     }
 
+    /// Set before the first round if the probes have to name the holders.
+    var holders: ClaimHolders?
     /// The map may be outdated, because each region reports the keys of a probe that it lacks.
     private let map: RegionMap
     /// The probes that are not sent yet. The last one is next, and may span regions.
@@ -76,6 +80,7 @@ struct ClaimProbes: Sendable {
             if let key = report.refused {
                 return .fail(.notUnique(index: sent.claims.name, key: key))
             }
+            holders?.add(report.holders, in: sent.claims)
             var probe = sent
             if let rest = report.rest { cut(&probe, at: rest.start) }
             guard let doubts = report.doubts else { return next() }
@@ -100,10 +105,12 @@ struct ClaimProbes: Sendable {
         while inFlight < Limits.probesInFlight, var probe = waiting.popLast() {
             let piece = map.firstPiece(of: probe.claims.keys, in: .versioned)
             if let border = piece.end, piece != probe.claims.keys { cut(&probe, at: border) }
+            probe.namesHolders = holders != nil
             probes.append(probe)
             inFlight += 1
         }
         guard inFlight == 0 else { return .send(probes) }
+        if let rows = holders?.refusedRows, !rows.isEmpty { return .refuseRows(rows, map) }
         guard !mustGiveWay else { return .giveWay }
         guard !doubtful.isEmpty else { return .commit }
         let pause = Limits.firstProbePause * (1 << min(roundCount, Limits.probePauseDoublings))

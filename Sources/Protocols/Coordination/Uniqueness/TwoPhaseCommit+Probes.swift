@@ -13,6 +13,9 @@ extension TwoPhaseCommit {
         let claims = attempt.prepared.flatMap { $0?.claims ?? [] }
         attempt.probes = ClaimProbes(
             claims, of: attempt.start, by: map, lockTime: now.since(attempt.beganAt))
+        if case let order = plan?.jointKeys, order != nil || plan?.isUndo == true {
+            attempt.probes?.holders = ClaimHolders(of: claims, inOrder: order)
+        }
         beginRound(at: now, &effects)
     }
 
@@ -28,17 +31,41 @@ extension TwoPhaseCommit {
         case .pause(let pause): pauseEnd = now + pause
         case .commit: decideWithTimestamp(&effects)
         // The start is a spare timestamp, and the holder of the value may have expired since then.
-        case .fail where attempt.hasOldStart: finishParts(.rolledBack, &effects)
-        case .fail(let failure):
-            attempt.failure = TransactionOutcome(failure: failure)
-            effects.append(.withdrawSteps)
-            decideWithTimestamp(&effects)
+        case .fail where attempt.hasOldStart, .refuseRows where attempt.hasOldStart:
+            finishParts(.rolledBack, &effects)
+        case .fail(let failure): fail(failure, &effects)
+        case .refuseRows(let rows, let map): refuse(rows, by: map, &effects)
         case .giveWay:
             finishParts(.rolledBack, &effects)
             let round = now.since(attempt.beganAt)
             pauseEnd = now + ClaimProbes.pause(after: restartCount, of: attempt.start, round: round)
         case .refuse(let refusal): giveUp(refusal, &effects)
         }
+    }
+
+    /// Records the failure as the outcome of the request.
+    mutating func fail(_ failure: TransactionOutcome.Failure, _ effects: inout [Effect]) {
+        attempt.failure = TransactionOutcome(failure: failure)
+        effects.append(.withdrawSteps)
+        decideWithTimestamp(&effects)
+    }
+
+    /// An undo begins again with the holders. A batch and a restore record no outcome, and their
+    /// gateway repeats them without the rows.
+    private mutating func refuse(_ rows: [RefusedRow], by map: RegionMap, _ effects: inout [Effect])
+    {
+        let results = attempt.prepared.compactMap { $0?.outcome.results.first?.undone }
+        if var wider = plan, let undo = wider.undo, undo.source == nil {
+            if let failure = widened.widen(&wider, after: results, for: rows, by: map) {
+                return fail(failure, &effects)
+            }
+            plan = wider
+        } else {
+            var outcome = TransactionOutcome(failure: rows[0].failure)
+            (outcome.refusedRows, outcome.results) = (rows, results.map { .undone($0) })
+            answer(.transaction(outcome), &effects)
+        }
+        finishParts(.rolledBack, &effects)
     }
 
     mutating func endPause(at now: Instant, _ effects: inout [Effect]) {

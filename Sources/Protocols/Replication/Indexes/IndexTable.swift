@@ -60,7 +60,7 @@ package struct IndexTable: Hashable, Sendable {
         return place < indexes.count && indexes[place].name == name ? indexes[place] : nil
     }
 
-    /// A restore loads its blocks one by one, so two rows may have one value between two blocks.
+    /// A unique index in which the blocks of the restore would have claims.
     package func obstacle(to restore: Restore) -> DeclaredIndex? {
         indexes.first { $0.definition.conflicts(with: restore) }
     }
@@ -104,6 +104,7 @@ package struct IndexTable: Hashable, Sendable {
             let count = prefixes.count { key.starts(with: $0) }
             guard count <= Limits.indexesPerKey else { return .tooManyForKey }
         }
+        // The search for duplicates could not read the closed keys.
         return restores.contains(where: new.conflicts) ? .restoreConflict : nil
     }
 

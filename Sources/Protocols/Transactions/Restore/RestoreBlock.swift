@@ -31,6 +31,11 @@ package struct RestoreBlock: Hashable, Sendable {
                 expiresAt: expiresAt))
     }
 
+    /// Leaves these keys out, so that the load of the block deletes them.
+    package mutating func remove(_ keys: Set<Key>) {
+        entries = entries.filter { !keys.contains(key(of: $0)) }
+    }
+
     package func key(of entry: Entry) -> Key { Key(Bytes(arena[entry.key])) }
 
     package func value(of entry: Entry) -> Bytes? { entry.value.map { Bytes(arena[$0]) } }

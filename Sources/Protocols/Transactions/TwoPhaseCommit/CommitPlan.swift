@@ -46,9 +46,9 @@ package struct CommitPlan: Sendable {
         var valueBytes = 0
     }
 
-    private let transaction: Transaction
+    private var transaction: Transaction
     /// The items of each part, in the order of the transaction.
-    private let parts: [[Item]]
+    private var parts: [[Item]]
     private let alias: TransactionIdentity?
     /// The place in `parts` that the name can join.
     private let home: Int?
@@ -69,6 +69,13 @@ package struct CommitPlan: Sendable {
         transaction.readSet != nil || transaction.hold?.purpose == .commit
     }
     package var isUndo: Bool { transaction.isUndo }
+    package var undo: Transaction.Undo? {
+        if case .undo(let undo)? = transaction.then.first { undo } else { nil }
+    }
+    /// The pieces of an undo, in ascending order. Each is a part.
+    package var undone: [KeyRange] { parts.compactMap(\.first?.range) }
+    /// The keys of a joint transaction, in the order of its batch.
+    package var jointKeys: [Key]? { transaction.isJoint ? transaction.then.compactMap(\.key) : nil }
     package var hasOtherBranch: Bool { !transaction.otherwise.isEmpty }
     package var hasAlias: Bool { alias != nil }
     package var isJoined: Bool { joined != nil }
@@ -134,6 +141,15 @@ package struct CommitPlan: Sendable {
         if let (place, anchor) = joined.take() { anchors.insert(anchor, at: place) }
     }
 
+    /// Replaces the pieces of an undo. The first one must keep its start.
+    /// - Parameter version: the state to restore, because each leader would convert a time anew.
+    package mutating func undo(_ pieces: [KeyRange], to version: Timestamp) {
+        transaction.asOf = .version(version)
+        let named = identity == nil ? 0 : 1
+        parts = parts.prefix(named) + pieces.map { [Item(list: .then, index: 0, range: $0)] }
+        anchors = anchors.prefix(named) + pieces.map(\.start)
+    }
+
     /// What the prewrite of a part carries out.
     package func work(ofPart part: Int, _ branch: Branch) -> Transaction {
         guard !items(of: part).isEmpty else { return Transaction(then: [], identity: identity) }
@@ -197,19 +213,14 @@ package struct CommitPlan: Sendable {
                 pieces[place].append(result)
             }
         }
-        var results = zip(operations, pieces).map { operation, pieces in
+        var results = zip(operations, pieces).map { operation, pieces -> OperationResult in
+            if let undo { return .undone(UndoResult(of: pieces, in: undo.range, first: undone[0])) }
             guard pieces.count > 1 else { return pieces[0] }
             var joined = JoinedResult(operation)
             for piece in operation.isReverseScan ? pieces.reversed() : pieces { joined.add(piece) }
             return joined.result
         }
         for place in results.indices { results[place].settleOwn(at: version) }
-        if isUndo, case .undo(let undo) = operations[0], case .undone(var result) = results[0],
-            let next = result.rest?.start ?? parts.last?.first?.range.end, undo.range.contains(next)
-        {
-            result.rest = KeyRange(start: next, end: undo.range.end)
-            results = [.undone(result)]
-        }
         return TransactionOutcome(
             version: version, mismatch: mismatch(in: prepared), results: results)
     }

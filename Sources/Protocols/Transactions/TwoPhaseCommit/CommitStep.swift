@@ -152,6 +152,8 @@ package struct PreparedPart: Hashable, Sendable {
     package var minCommit: Timestamp?
     /// The part's claims in unique indexes, which the coordinator must probe before it commits.
     package var claims: [IndexClaims] = []
+    /// What the part of an undo writes, which its request does not show.
+    package var undoneBytes = 0
 
     package init() {}
 

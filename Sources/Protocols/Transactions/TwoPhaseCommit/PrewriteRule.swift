@@ -109,6 +109,7 @@ package struct Prewrite: Hashable, Sendable {
             part.validUntil = [part.validUntil, decision.validUntil].compactMap(\.self).min()
             writes = decision.writes
             part.claims = writes.claims
+            if work.isUndo { part.undoneBytes = writes.storedBytes }
         case .conflicting(let conflicts): part.outcome.conflicts = conflicts
         case .failed(let failure): part.outcome.failure = failure
         case .rangeTooLarge: part.excess = .range

@@ -21,9 +21,24 @@ extension Limits {
     /// A large transaction claims cells anew if they expire within this time, which is longer
     /// than its commit.
     package static let earlyClaimSeconds: UInt64 = 60
-    /// A batch commits this many claims strictly one after the other. With more, it commits up to
-    /// as many side by side, or thousands of them would not end within its timeout.
-    package static let claimsInOrder = 32
+    /// The bytes of the holders that stay in one report. Any one of them fails the attempt, and the
+    /// next attempt learns of the others.
+    static let holderBytesPerProbe = 4 * bytesPerProbe
+    /// The claims from which on a probe walks through a section. Fewer are sought one by one,
+    /// because a walk also passes the tombstones between them.
+    static let claimsWalked = 64
+    /// The entries that such a walk passes before it seeks, which costs about as much.
+    static let entriesBeforeSeek = 4
+    /// The writes of a batch that commit in one transaction, and the bytes of their keys and
+    /// values. That is one part, so their locks last about as long as those of a single write.
+    package static let jointWrites = keysPerPart
+    package static let jointBytes = bytesPerPart
+    /// The bytes that an undo may write together with the holders of its values: as many as the
+    /// largest other transaction, which a watch can still pass.
+    package static let widenedUndoBytes = 64 << 20
+    /// The bytes of the blocks that a restore keeps in memory, to load them again after the last
+    /// one. With more, the file has to be sent again.
+    package static let postponedBlockBytes = 16 << 20
     /// The keys that a violated index names, which are enough to see what is wrong.
     package static let violationsListed = 10
 }

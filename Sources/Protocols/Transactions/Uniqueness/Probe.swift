@@ -32,6 +32,9 @@ package struct Probe: Hashable, Sendable {
     package let start: Timestamp
     /// The doubts that the first search has reported; nil before that search.
     package var doubts: Doubts?
+    /// Whether the report lists the holders, instead of refusing the first claim that has one. An
+    /// earlier program ignores this.
+    package var namesHolders = false
 
     package init(_ claims: IndexClaims, of start: Timestamp) {
         (self.claims, self.start) = (claims, start)
@@ -49,7 +52,9 @@ package struct Probe: Hashable, Sendable {
         var report = ProbeReport(rest: rows.rest(of: claims.keys))
         var searched: Set<Bytes> = []
         // Of equal claims the last one finds the intents of the others.
-        for claim in claims.all.reversed() where searched.insert(claim.cells).inserted {
+        let distinct = claims.all.reversed().filter { searched.insert($0.cells).inserted }
+        guard let contested = try rows.contested(distinct, isWanted) else { return .unwanted }
+        for claim in contested {
             guard isWanted() else { return .unwanted }
             var stored = rows.section.entries(cells: claim.cells, rows: claims.keys)
             while let other = try rows.take(from: &stored) {
@@ -60,7 +65,7 @@ package struct Probe: Hashable, Sendable {
                 guard value != nil || intent == true else { continue }
                 let holds = value.map { $0.expiresAt.map { $0 > start.wall } ?? true } ?? false
                 report.rivals.append(
-                    .init(row: other.row, claimant: claim.row, holds: holds, willHold: intent))
+                    .init(row: other.row, claim: claim, holds: holds, willHold: intent))
                 if holds, intent != false { break }
             }
         }
@@ -72,13 +77,19 @@ package struct Probe: Hashable, Sendable {
     /// - Parameter lock: returns the lock that may write a row; nil if it has ended meanwhile.
     package func judge(_ found: ProbeReport, lock: (Key) -> LockID?) -> ProbeReport {
         var report = ProbeReport(rest: found.rest)
+        var room = Limits.holderBytesPerProbe
         for rival in found.rivals.reversed() {
             let owner = rival.willHold == nil ? nil : lock(rival.row)
-            if owner?.start == start {
+            let isOwn = owner?.start == start
+            let holder = Holder(
+                rival.row, of: rival.claim, isLeaving: isOwn && rival.willHold != true)
+            if holder.isLeaving {
                 // The transaction's own intents commit with the claim, so two rows can swap cells.
-                if rival.willHold == true { return ProbeReport(refused: rival.claimant) }
-            } else if rival.holds, rival.willHold != false || doubts != nil {
-                return ProbeReport(refused: rival.claimant)
+                if namesHolders, rival.holds { report.holders.append(holder) }
+            } else if isOwn || rival.holds && (rival.willHold != false || doubts != nil) {
+                guard namesHolders else { return ProbeReport(refused: rival.claim.row) }
+                if room > 0 { report.holders.append(holder) }
+                room -= holder.byteCount
             } else if doubts == nil {
                 var open = report.doubts.take() ?? Doubts()
                 if rival.willHold == nil { open.expired.append(rival.row) }
@@ -90,12 +101,12 @@ package struct Probe: Hashable, Sendable {
     }
 }
 
-/// Without a refused row and without doubts, the claims are unique in this region.
+/// Without a refused row, doubts and holders that stay, the claims are unique in this region.
 package struct ProbeReport: Hashable, Sendable {
     /// Another row that has claimed cells in its newest value or in its intent.
     package struct Rival: Hashable, Sendable {
         package let row: Key
-        let claimant: Key
+        let claim: Claim
         /// Whether its committed value has the claimed cells, and has not expired.
         package let holds: Bool
         /// Whether its intent has the claimed cells; nil without an intent.
@@ -105,6 +116,8 @@ package struct ProbeReport: Hashable, Sendable {
     /// The row of a claim that is not unique.
     package var refused: Key?
     package var doubts: Probe.Doubts?
+    /// See `Probe.namesHolders`. Of those that stay it may list only the first ones.
+    package var holders: [Holder] = []
     /// The keys of the probe that lie behind the region.
     package var rest: KeyRange?
     /// What `Probe.search` leaves to `Probe.judge`. They never leave the leader.
@@ -114,5 +127,5 @@ package struct ProbeReport: Hashable, Sendable {
         (self.refused, self.doubts, self.rest) = (refused, doubts, rest)
     }
 
-    var byteCount: Int { doubts?.byteCount ?? 0 }
+    var byteCount: Int { holders.reduce(doubts?.byteCount ?? 0) { $0 + $1.byteCount } }
 }

@@ -45,6 +45,46 @@ struct SectionRows {
         }
     }
 
+    /// Those of these claims with distinct cells for which another row may have an entry; nil if
+    /// the search is unwanted. It walks through claims and entries together, because each region is
+    /// asked for all claims, and may have far fewer entries.
+    func contested(_ claims: [Claim], _ isWanted: () -> Bool) throws(StorageError) -> [Claim]? {
+        guard claims.count >= Limits.claimsWalked else { return claims }
+        var rest = claims.sorted { Key($0.cells) < Key($1.cells) }[...]
+        let end = Key(section.prefix + rest[rest.count - 1].cells).prefixSuccessor
+        var found: Set<Bytes> = []
+        var failure: DecodeError?
+        while let first = rest.first {
+            guard isWanted() else { return nil }
+            let stored = KeyRange(start: Key(section.prefix + first.cells), end: end)
+            var passed = 0
+            let ending = try view.scan(.raw, stored, reverse: false, tier: .disk) { key, record in
+                do throws(DecodeError) {
+                    let entry = try section.entry(key, record)
+                    func order(of claim: Claim) -> Int {
+                        claim.cells.withUnsafeBytes { compareBytes($0, entry.cells) }
+                    }
+                    while let next = rest.first, order(of: next) < 0 {
+                        (rest, passed) = (rest.dropFirst(), 0)
+                    }
+                    guard let next = rest.first else { return .stop }
+                    passed += 1
+                    let isLast = passed >= Limits.entriesBeforeSeek
+                    if order(of: next) == 0, entry.row != next.row || isLast {
+                        found.insert(rest.removeFirst().cells)
+                    }
+                    return isLast ? .stop : .more
+                } catch {
+                    failure = error
+                    return .stop
+                }
+            }
+            if let failure { throw .corrupt("the index \(section.definition.name): \(failure)") }
+            if ending == .complete { break }
+        }
+        return found.isEmpty ? [] : claims.filter { found.contains($0.cells) }
+    }
+
     func position(after entry: Claim) -> Key {
         section.key(cells: entry.cells, row: entry.row, at: .zero).successor
     }

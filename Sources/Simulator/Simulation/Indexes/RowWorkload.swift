@@ -71,7 +71,7 @@ struct RowWorkload {
         let prefix = generator.pick(Self.prefixes)
         switch generator.pick(1...40) {
         case 1: return (.transaction, [RowChange(.deleteRange, prefix)])
-        case 2 where history.told > 0:
+        case 2 where history.told > 0, 21 where history.told > 0:
             let version = generator.pick(history.versions)
             return (.undo(prefix: generator.pick([prefix, "x/"]), version: version), [])
         case 3, 4: return (.transaction, [drawChange(.insert, prefix + "/")])
@@ -79,6 +79,10 @@ struct RowWorkload {
             // Each row takes the value of the next one.
             let mails = (keys.dropFirst() + [keys[0]]).map { history.mails[$0] }
             return (.transaction, zip(keys, mails).map { drawRow(.put, $0, mail: $1) })
+        case 22...24:
+            // Each row takes the value that the one before it has given up.
+            let mails = [drawMail()] + keys.map { history.mails[$0] }
+            return (.batch, zip(keys, mails).map { drawRow(.put, $0, mail: $1) })
         case 11...14: return (.batch, drawChanges(of: keys + [keys[0]], among: [.merge]))
         case 15...17 where history.told > 0: return (.optimistic, drawChanges(of: keys, among: []))
         case 18...20 where shape.hasOpenWrites:

@@ -122,9 +122,12 @@ struct WriteJob: IndexJob {
                 results.append(try record([change], result.objects["error"] ?? result, &history))
             }
             try checkOrder(of: history.writes.suffix(results.count))
+            let versions = all.map { $0.word("version") }.filter { !$0.isEmpty }
+            if Set(versions).count < versions.count { history.count("joint writes") }
         } else {
             results = [try record(changes, reply.members, &history)]
         }
+        if case .undo(let prefix, _) = way { return "undo \(prefix): \(results[0])" }
         let shown = changes.map { "\($0.kind) \($0.key)" }.joined(separator: ", ")
         return "\(shown): " + results.joined(separator: ", ")
     }

@@ -4,6 +4,8 @@
 ///     index create best at 1    waits for the response; also `index remove best at 1`
 ///     index await best at 1     until it is ready, violated or gone
 ///     rows put x/a1 mail=m n=1 for 1, delete x/b1, touch x/c1 at 2     sends one transaction
+///     rows batch put x/a1 mail=m, put x/b1 mail=m at 1     the same as a batch
+///     rows undo x/ V at 1       the first request of an undo to the version of `keep`
 ///     query city.eq.a n.desc at 2       sends a query for x/; `past V` may precede `at`
 ///     await rows                until all these requests have ended
 ///     rivals 64 for ada in 900  so many rows claim one `mail`, and all know the result in time
@@ -66,8 +68,13 @@ extension World {
     }
 
     private func writeJob(_ words: [String]) -> WriteJob? {
+        if words.count == 3, words[0] == "undo", let version = versioned.named[words[2]] {
+            let way = WriteJob.Way.undo(prefix: words[1], version: version)
+            return WriteJob(way, [], after: indexes.history.told)
+        }
+        let isBatch = words.first == "batch"
         var changes: [RowChange] = []
-        for part in words.joined(separator: " ").split(separator: ",") {
+        for part in words.dropFirst(isBatch ? 1 : 0).joined(separator: " ").split(separator: ",") {
             let words = part.split(separator: " ").map(String.init)
             guard words.count > 1, let kind = RowChange.Kind(rawValue: words[0]) else { return nil }
             var (members, mail): (SimFields, String?) = ([:], nil)
@@ -83,7 +90,7 @@ extension World {
             change.seconds = words.last.flatMap { Int($0) }
             changes.append(change)
         }
-        var job = WriteJob(.transaction, changes, after: indexes.history.told)
+        var job = WriteJob(isBatch ? .batch : .transaction, changes, after: indexes.history.told)
         job.mayMeetOddRows = true
         return job
     }

@@ -159,7 +159,8 @@ import Transactions
 
     @Test(arguments: [false, true]) func anUndoClaimsWhatItRestores(isTaken: Bool) throws {
         try regions.store(.row("a", "x"))
-        let undo = Transaction(then: [.undo(.init(range: .all))], asOf: .version(regions.clock))
+        let range = KeyRange(end: Key(utf8: "y"))
+        let undo = Transaction(then: [.undo(.init(range: range))], asOf: .version(regions.clock))
         try regions.store(.noRow("a"), .row("z", isTaken ? "x" : "y"))
         let first = KeyRange(end: UniqueRegions.border)
         let outcome = try #require(try ScheduledCommit(undo, in: regions, undone: first).run())
@@ -167,6 +168,20 @@ import Transactions
             return #expect(isTaken && outcome.failure == violation("a"))
         }
         #expect(!isTaken && result.restored == 1)
-        #expect(result.rest == KeyRange(start: UniqueRegions.border))
+        #expect(result.rest == KeyRange(start: UniqueRegions.border, end: range.end))
+    }
+
+    /// The probe of so many claims walks through the entries.
+    @Test(arguments: 0..<4) func aWalkFindsTheOnlyRival(variant: Int) throws {
+        var rows: [Transaction.Operation] = (100..<200).map { .row("b\($0)", "\($0)") }
+        // The own row has many entries before that of the rival, and so have unclaimed cells.
+        for _ in 0..<6 { try regions.store(.row("b150", "150"), .row("c", "149x")) }
+        try regions.store(.noRow("b150"))
+        if variant == 1 { try regions.store(.row("d", "150")) }
+        if variant == 2 { try regions.store(.row("z", "199")) }
+        if variant == 3 { rows.append(.row("z", "100")) }
+        let commit = try ScheduledCommit(Transaction(then: rows), in: regions)
+        let wanted = [nil, violation("b150"), violation("b199"), violation("z")]
+        #expect(try #require(try commit.run()).failure == wanted[variant])
     }
 }

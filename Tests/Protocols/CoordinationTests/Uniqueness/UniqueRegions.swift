@@ -18,6 +18,14 @@ final class UniqueRegions {
     /// The other rows that all probes have read.
     private(set) var rivalCount = 0
     var hasFullReaderQueue = false
+    /// False for the leaders of an earlier release.
+    var knowsHolders = true
+    var limits = RuleLimits()
+    /// What each part of an undo reports beyond its real writes.
+    var extraUndoneBytes = 0
+    /// The map of the coordinators. Without a border, each probe learns of the second region from
+    /// the first.
+    var map = RegionMap()
 
     init(stage: IndexStage = .enforced) throws {
         index = try IndexDefinition(
@@ -79,6 +87,10 @@ final class UniqueRegions {
         if hasFullReaderQueue, case .commitStep(.probe) = command {
             return .refused(.overloaded(resource: .readerQueue))
         }
+        if case .commitStep(.probe(var probe)) = command, !knowsHolders {
+            probe.namesHolders = false
+            return .commitStep(try answer(.probe(probe)))
+        }
         if case .commitStep(let step) = command { return .commitStep(try answer(step)) }
         guard case .transaction(let read) = command else { return .refused(.noLeader) }
         let version = if case .version(let named) = read.asOf { named } else { tick() }
@@ -103,8 +115,12 @@ final class UniqueRegions {
             }
         }
         let ruling = try EngineRead.ruling(
-            of: step, engine.view(), wall: clock.wall, records: records(at: anchor))
+            of: step, engine.view(), wall: clock.wall, records: records(at: anchor), limits: limits)
         guard case .stepped(var decision) = ruling else { return .blocked }
+        if case .prepared(var part) = decision.outcome {
+            part.undoneBytes += extraUndoneBytes
+            decision.outcome = .prepared(part)
+        }
         if case .probe(let probe) = step, case .probed(let found) = decision.outcome {
             rivalCount += found.rivals.count
             return .probed(
@@ -128,7 +144,6 @@ final class UniqueRegions {
     }
 }
 
-/// Its map knows no border, so each probe learns of the second region from the first.
 final class ScheduledCommit {
     private let regions: UniqueRegions
     private(set) var coordinator: TwoPhaseCommit
@@ -155,7 +170,7 @@ final class ScheduledCommit {
             switch effect {
             case .send(let step): steps.append(step)
             case .withdrawSteps: steps = []
-            case .needsRegions: step(.regions(RegionMap()))
+            case .needsRegions: step(.regions(regions.map))
             case .answer(let outcome): answer = outcome
             }
         }

@@ -17,7 +17,7 @@ import Testing
         }
         let wanted = [
             "ready", "ready and unique", "violated", "removed", "splits", "queries by index",
-            "duplicates refused", "sections compared",
+            "duplicates refused", "sections compared", "joint writes",
         ]
         #expect(seen.isSuperset(of: wanted), "\(seen)")
     }

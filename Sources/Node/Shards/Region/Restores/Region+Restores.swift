@@ -213,7 +213,9 @@ extension Region {
         guard change.action != .list else {
             return answerUnchanged(write, .restore(.table(table.restores)), at: now, on: &shard)
         }
+        // An earlier program can neither coordinate nor prewrite a block with claims.
         if change.action == .begin || change.action == .resume,
+            shard.levels.hasStore(below: .release8),
             let index = shard.catalog.table.obstacle(to: change.restore)
         {
             let outcome = Outcome.index(.table(.restoreConflict, [index]))
@@ -299,9 +301,7 @@ extension Command {
         if case .restore(.load(let keys, let source, let dryRun)) = self {
             return Load(space: .raw, start: keys.start, attempt: source.attempt, isDryRun: dryRun)
         }
-        guard case .transaction(let transaction) = self, let undo = transaction.restoringUndo,
-            let source = undo.source
-        else { return nil }
+        guard let undo = work?.restoringUndo, let source = undo.source else { return nil }
         return Load(
             space: .versioned, start: undo.range.start, attempt: source.attempt,
             isDryRun: undo.dryRun)

@@ -63,7 +63,7 @@ extension Region {
         }
         switch namedVersion(of: part.work, at: now) {
         case .success(let version):
-            hold(VersionUse(.named, of: version), at: now)
+            if part.work.restoringUndo == nil { hold(VersionUse(.named, of: version), at: now) }
             var part = part
             part.work.asOf = .version(version)
             readElsewhere(.commitStep(.prewrite(part), wall), .decide(write), at: now, on: &shard)
