@@ -20,8 +20,7 @@ enum JSONEscapes {
         let (space, quote) = (Piece(repeating: 0x20), Piece(repeating: 0x22))
         let backslash = Piece(repeating: 0x5C)
         var (source, target) = (first, start)
-        while source - first <= lastPiece {
-            let piece = source.loadUnaligned(as: Piece.self)
+        @inline(__always) func copy(_ piece: Piece, count: Int) {
             target.storeBytes(of: piece, as: Piece.self)
             let escapes = (piece .< space) .| (piece .== quote) .| (piece .== backslash)
             let marks = unsafeBitCast(escapes, to: (UInt64, UInt64).self)
@@ -31,7 +30,18 @@ enum JSONEscapes {
                     insert(marks.1.littleEndian, from: 8, of: padded, at: &target)
                 }
             }
-            (source, target) = (source + pieceBytes, target + pieceBytes)
+            (source, target) = (source + count, target + count)
+        }
+        while source - first <= lastPiece {
+            copy(source.loadUnaligned(as: Piece.self), count: pieceBytes)
+        }
+        // With ample room, the end of the text is one more piece, filled up with spaces.
+        if lastPiece >= 0, text.count + 2 * pieceBytes <= buffer.count / longest {
+            let (count, last) = (end - source, (end - pieceBytes).loadUnaligned(as: Piece.self))
+            let rest = withUnsafeBytes(of: (last, space)) {
+                $0.loadUnaligned(fromByteOffset: pieceBytes &- count, as: Piece.self)
+            }
+            copy(rest, count: count)
         }
         while source < end {
             target += write(source.load(as: UInt8.self), to: target)

@@ -182,6 +182,7 @@ package struct JSONWriter: Sendable {
     /// Writes a member whose string begins with text that needs no escapes. If the buffer has ample
     /// room, the whole member needs one check of the capacity.
     // Hot path: three times per entry of a page.
+    @inline(__always)
     private mutating func member(
         _ name: StaticString, plain: UnsafeRawBufferPointer, then rest: UnsafeRawBufferPointer
     ) {
