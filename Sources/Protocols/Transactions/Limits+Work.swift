@@ -17,6 +17,9 @@ extension Limits {
     /// Work of a read or a decision that a turn of the event loop is not charged for, because the
     /// request itself costs as much. Each operation adds two looks.
     package static let looksUncharged = 16
+    /// Work for the values and old versions of a few keys that an event loop reads at a version:
+    /// 256 KiB. A longer read is repeated on a reader thread.
+    package static let looksOfInlineValues = 16
     /// Bytes of the records that one scan may pass on an event loop, in tens of microseconds. It
     /// may copy them although its result has only keys.
     package static let bytesScannedInline = 128 << 10

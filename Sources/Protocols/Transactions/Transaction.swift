@@ -235,6 +235,15 @@ package struct Transaction: Hashable, Sendable {
         return key
     }
 
+    /// The number of its comparisons and gets; nil if it has another operation.
+    package var countOfSingleReads: Int? {
+        func isGet(_ operation: Operation) -> Bool {
+            if case .get = operation { true } else { false }
+        }
+        guard then.allSatisfy(isGet), otherwise.allSatisfy(isGet) else { return nil }
+        return comparisons.count + then.count + otherwise.count
+    }
+
     /// Makes a read of the newest version of one key a read at a timestamp, whose answer names the
     /// version at which it is valid, even if the key has no value. History: (1) a client reads one
     /// key in a transaction, and it is missing; (2) the answer names version 0; (3) the client

@@ -65,13 +65,16 @@ package enum EngineRead: Hashable, Sendable {
         return query.mayUseIndex
     }
 
-    /// What an event loop tries for a read at a version; nil if that is long from its start. Only a
-    /// query is `bounded`, because its size shows while it runs.
+    /// What an event loop tries for a read at a version; nil if that is long from its start. A
+    /// query and a read of keys are `bounded`, because their size shows while they run.
     package init?(inline read: Transaction, at version: Timestamp, entriesMax: Int) {
-        guard read.comparisons.isEmpty, read.then.count <= 1 else { return nil }
         self = .atVersion(read, version)
-        switch read.then.first {
-        case nil: break
+        if let count = read.countOfSingleReads, count <= entriesMax {
+            self = .bounded(self, looks: 2 * count + Limits.looksOfInlineValues)
+            return
+        }
+        guard read.comparisons.isEmpty, read.then.count == 1 else { return nil }
+        switch read.then[0] {
         case .scan(let scan) where scan.limit <= entriesMax && scan.delimiter == nil: break
         case .query(let step) where step.mayBeSmall:
             self = .bounded(self, looks: Limits.looksOfInlineQuery)

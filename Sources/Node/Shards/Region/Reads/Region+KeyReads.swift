@@ -23,14 +23,3 @@ extension Region {
         return 0
     }
 }
-
-extension Transaction {
-    /// The number of its comparisons and gets; nil if it has another operation.
-    var countOfSingleReads: Int? {
-        func isGet(_ operation: Operation) -> Bool {
-            if case .get = operation { true } else { false }
-        }
-        guard then.allSatisfy(isGet), otherwise.allSatisfy(isGet) else { return nil }
-        return comparisons.count + then.count + otherwise.count
-    }
-}

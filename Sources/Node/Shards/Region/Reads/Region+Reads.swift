@@ -235,7 +235,7 @@ extension Region {
             let workBefore = shard.unbilledWork
             let found = try shard.readCached(attempt, view, at: time)
             guard let found, found.refusal != .tooMuchWork else {
-                // The client pays once for a query, and one that is merely long is not cold.
+                // The client pays once for a read, and one that is merely long is not cold.
                 if case .bounded = attempt {
                     shard.unbilledWork = workBefore
                 } else {

@@ -68,6 +68,18 @@ import Transactions
         #expect(answered == [false, false, false, true])
     }
 
+    @Test(arguments: [(64, 1, 0), (65, 1, 1), (2, 200_000, 1)])
+    mutating func theLoopReadsFewSmallValues(count: Int, valueBytes: Int, handOvers: Int) {
+        let (key, value) = (Key(utf8: "k"), Bytes(repeating: 1, count: valueBytes))
+        let put = Transaction.Operation.put(key, value, timeToLive: nil, returnPrevious: false)
+        _ = host.run(.transaction(Transaction(then: [put])))
+        let gets = Array(repeating: Transaction.Operation.get(key), count: count)
+        let number = host.send(.transaction(Transaction(then: gets)))
+        #expect(host.readCount == handOvers)
+        host.finishReads()
+        #expect(host.replies[number]?.first?.byteCount ?? 0 >= count * valueBytes)
+    }
+
     @Test mutating func aLoneClientCausesNoReserve() throws {
         for command in [Self.put("w"), Self.lock("a"), Self.read("a", "b"), Self.put("w")] {
             pass(milliseconds: 2)
