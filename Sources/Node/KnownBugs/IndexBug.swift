@@ -14,6 +14,8 @@ package enum IndexBug: String, CaseIterable, Hashable, Sendable {
     case splitSkipsSections
     /// The sections of a merged region count as complete, although the copy has no entries.
     case mergedSectionIsComplete
+    /// Each step of a query takes a new version, like the first.
+    case stepsTakeOwnVersions
     /// A probe does not see the claims of other transactions.
     case probeMissesClaims
     /// A probe takes a value as free although the change of its holder may still roll back.

@@ -43,6 +43,14 @@ def build(server: Database, rows: int) -> float:
     return peak_mebibytes(process) - before
 
 
+def warm(server: Database) -> None:
+    """A build adds no rows to Martlet's cache, whereas MongoDB's then has them all."""
+    target = "/v1/scan?limit=5000&keys_only=true"
+    page = server.node.get(target) if isinstance(server, Martlet) else {}
+    while "next_cursor" in page:
+        page = server.node.get(f"{target}&cursor={page['next_cursor']}")
+
+
 def costs(operation: str, servers: dict[str, Database], rows: int) -> dict[str, list[float]]:
     """The mean CPU time in microseconds, with the background work that follows each round."""
     numbers = {name: itertools.count(1) for name in servers}
@@ -62,6 +70,8 @@ def measure(kinds: list[type[Database]], rows: int, operations: list[str]) -> di
         starts = {kind.name: functools.partial(kind, cache_mib=CACHE_MIB) for kind in kinds}
         servers = {name: stack.enter_context(bench.running(each)) for name, each in starts.items()}
         memory = {name: [build(server, rows)] for name, server in servers.items()}
+        for server in servers.values():
+            warm(server)
         return {"build": memory} | {each: costs(each, servers, rows) for each in operations}
 
 

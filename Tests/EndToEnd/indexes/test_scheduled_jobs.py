@@ -7,6 +7,7 @@ import martlet
 import pytest
 from harness import guarantee, until
 from harness.pages import blocks
+from numbered_rows import read_pages
 
 #: A worker waits in the middle of each job, until it gets SIGUSR1.
 PAUSING = [
@@ -51,17 +52,30 @@ def await_finished(db, count, *workers):
         until(lambda goal=goal: finished() >= goal, f"{goal} finished jobs", pause=0.1)
 
 
+def poll_work(node):
+    """The work of the recipe's query."""
+    due = {"column": "due", "op": "le", "value": str(time.time())}
+    body = {"prefix": "task/", "columns": [{"name": "due", "type": "float64"}], "where": [due]}
+    return read_pages(node, body | {"order_by": [{"column": "due"}]}, 1000).work
+
+
 @pytest.mark.parametrize("count", [300, pytest.param(30_000, marks=pytest.mark.long)])
-def test_eight_workers_take_each_job_once(db, start_worker, count):
+def test_eight_workers_take_each_job_once(node, db, start_worker, count):
+    """As many jobs are not due, and keep a scan from becoming cheap."""
     keys = [f"task/{number:05}" for number in range(count)]
     puts = [martlet.Put(key, {"due": number * 7919 % count}) for number, key in enumerate(keys)]
-    workers = [start_worker() for _ in range(8)]
-    until(lambda: [index.state for index in db.indexes()] == ["ready"], "the index")
-    for first in range(0, count, 2000):
+    puts += [martlet.Put(f"{key}-later", {"due": time.time() + 86400}) for key in keys]
+    db.create_index("due", "task/", columns={"due": "float64"})
+    for first in range(0, len(puts), 2000):
         db.txn(then=puts[first : first + 2000])
+    first_work = poll_work(node)
+    workers = [start_worker() for _ in range(8)]
+    await_finished(db, count - count // 30, *workers)
+    late_work = poll_work(node)
     await_finished(db, count, *workers)
     guarantee(sorted(taken(*workers)) == keys, "a job was lost, or taken twice")
-    assert (db.count("task/"), db.get("finished").text) == (0, str(count))
+    assert (db.count("task/"), db.get("finished").text) == (count, str(count))
+    assert max(late_work, poll_work(node)) <= 3 * first_work
 
 
 def test_a_late_job_runs_and_others_stay(db, start_worker):

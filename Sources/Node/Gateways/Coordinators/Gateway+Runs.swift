@@ -80,7 +80,8 @@ extension Gateway {
     private mutating func continueRun(
         _ handle: HostedRun.Handle, at now: Now, into effects: inout Effects
     ) {
-        while let part = runs.nextPart(of: handle, by: routing.regions) {
+        while var part = runs.nextPart(of: handle, by: routing.regions) {
+            rules.injectBug(in: &part)
             guard let whole = runs.exchange(of: handle),
                 let exchange = requests[whole]?.exchange(
                     for: part, of: handle, by: routing.regions)

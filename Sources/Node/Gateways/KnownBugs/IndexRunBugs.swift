@@ -1,8 +1,9 @@
-/// The wrong step of an `IndexRun`.
+/// The wrong steps of an `IndexRun`, and of a query.
 internal import Commands
 internal import Coordination
 internal import KnownBugs
 internal import Replication
+internal import Transactions
 
 extension GatewayRules {
     @inline(__always)
@@ -12,5 +13,14 @@ extension GatewayRules {
         else { return }
         index.stage = .checking
         call.command = .index(.table(.advance(index)))
+    }
+
+    @inline(__always)
+    func injectBug(in part: inout CrossRegionRun.Part) {
+        guard mutations.has(.stepsTakeOwnVersions), part.commands[0].isQuery,
+            case .transaction(var step) = part.commands[0], step.use == .part
+        else { return }
+        (step.asOf, step.isIssued) = (.latest, false)
+        part.commands = [.transaction(step)]
     }
 }
