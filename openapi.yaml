@@ -56,8 +56,8 @@ info:
       still excludes the fields that a bound excludes, such as `key` or `all`.
     - Empty is a value of its own in `value`, `value_json`, `previous_value`, `not_equal`, `values`,
       `path`, `select`, `or_prefix`, `spread_by`, `leader_zone`, `QueryColumn.name`,
-      `QueryAggregate.name`, `IndexColumn.name`, `IndexDefinition.prefix`, `QuotaSetting.prefix`
-      and `TokenRight.prefix`.
+      `QueryAggregate.name`, `IndexColumn.name`, `IndexCondition.name`, `IndexDefinition.prefix`,
+      `QuotaSetting.prefix` and `TokenRight.prefix`.
     - Empty matches nothing in `event`, `token`, `ID` and `If-Range`.
 
     A whole number may be written as `60.0`.
@@ -1115,11 +1115,12 @@ paths:
         `violated` index again. Another definition under the same name is 409 `index_exists`.
 
         With `unique`, a write that would give two keys the same values gets 409 `unique_violation`,
-        and one whose value does not fit the columns gets 422 `type_mismatch`. A unique index cannot
-        be declared during a restore of its keys (409 `restore_conflict`).
+        and one that adds a row that does not fit the columns gets 422 `type_mismatch`. A unique index
+        cannot be declared during a restore of its keys (409 `restore_conflict`).
 
         Needs the role `admin`. The first index needs all stores reachable and upgraded (503
-        `store_outdated`); afterwards no node can return to a version without indexes.
+        `store_outdated`); afterwards no node can return to a version without indexes. The same
+        holds for the first index with `where`, `per_folder` or the type `timestamp_ns`.
       parameters:
         - { $ref: '#/components/parameters/IndexName' }
         - { $ref: '#/components/parameters/Pretty' }
@@ -3766,8 +3767,8 @@ components:
           type: string
           description: |
             `int64`, `decimal(p,s)`, `decimal`, `float64`, `text`, `bool`, `date`, `timestamp`,
-            `timestamp_ntz` (without a zone), `text_lower` (text with A to Z lowered), `bytes` or
-            `json`. A missing member and `null` are NULL.
+            `timestamp_ntz` (without a zone), `timestamp_ns` (with nine digits; text in Arrow),
+            `text_lower` (text with A to Z lowered), `bytes` or `json`. A missing member and `null` are NULL.
         path: { type: string, description: 'A nested member, such as `user.name` or `tags.0`.' }
       example: { name: amount, type: 'decimal(12,2)' }
     QueryCondition:
@@ -5390,6 +5391,17 @@ components:
           description: One may be `json`, unless the index is unique.
           items: { $ref: '#/components/schemas/IndexColumn' }
         unique: { type: boolean, description: Refuses a second row with the same values. Rows with a NULL never collide. }
+        where:
+          type: array
+          maxItems: 4
+          description: Only rows that meet all of these are indexed. A query needs each of them, or an `eq` or `in` that meets it.
+          items: { $ref: '#/components/schemas/IndexCondition' }
+        per_folder:
+          type: boolean
+          description: |
+            Indexes each folder by itself, for queries of one folder and for `unique`. The folder of a
+            key is the part after the prefix, up to and with the next `/`. Keys without one share the
+            empty folder.
       example: { prefix: users/, columns: [{ name: email, type: text_lower }], unique: true }
     IndexColumn:
       type: object
@@ -5401,6 +5413,30 @@ components:
         path: { type: string, description: 'A nested member, such as `user.name`.' }
         descending: { type: boolean }
       example: { name: email, type: text_lower }
+    IndexCondition:
+      type: object
+      description: A column, with the comparison and the constants of a QueryCondition.
+      additionalProperties: false
+      required: [name, type, op]
+      properties:
+        name: { type: string }
+        type: { type: string }
+        path: { type: string }
+        op: { type: string }
+        value: { type: string }
+        values: { type: array, items: { type: string } }
+      example: { name: deleted_at, type: int64, op: is_null }
+    DeclaredCondition:
+      type: object
+      required: [name, type, op]
+      properties:
+        name: { type: string }
+        type: { type: string }
+        path: { type: string }
+        op: { type: string }
+        value: { type: string }
+        values: { type: array, items: { type: string } }
+      example: { name: deleted_at, type: int64, op: is_null }
     DeclaredColumn:
       type: object
       required: [name, type]
@@ -5418,9 +5454,16 @@ components:
         prefix: { type: string }
         prefix_base64: { type: string }
         columns: { type: array, items: { $ref: '#/components/schemas/DeclaredColumn' } }
+        where: { type: array, items: { $ref: '#/components/schemas/DeclaredCondition' } }
+        per_folder: { type: boolean }
         unique: { type: boolean }
         state: { type: string, description: '`building`, `ready`, `violated` or `removing`.' }
-        warning: { type: string, description: 'Present if the prefix seems to have a variable, such as `{sub}`, which is taken literally.' }
+        warning:
+          type: string
+          description: |
+            Present if the build has found rows that do not fit the columns or a column without any
+            value, or if the prefix seems to have a variable, such as `{sub}`, which is taken
+            literally. A list has it in `warnings` instead.
         built_ratio: { type: number, format: double, description: 'With `building`, an estimate from 0 to 1. A unique index is checked at 1.' }
         violations:
           type: array
@@ -5438,7 +5481,15 @@ components:
       required: [indexes]
       properties:
         indexes: { type: array, items: { $ref: '#/components/schemas/DeclaredIndex' } }
+        warnings: { type: array, items: { $ref: '#/components/schemas/IndexWarning' } }
       example: { indexes: [] }
+    IndexWarning:
+      type: object
+      required: [name, warning]
+      properties:
+        name: { type: string }
+        warning: { type: string }
+      example: { name: email, warning: 'None of the 9 rows that the build has indexed has a value in "emial". Check its spelling.' }
     QuotaSetting:
       type: object
       description: Needs `prefix` or `prefix_base64`, of at most 1,024 bytes. The empty prefix stands for all keys.

@@ -8,7 +8,7 @@ import {
 import { TokenSource } from "./martlet/credentials.js";
 import { MartletError, nodeProcess } from "./martlet/errors.js";
 import { follow } from "./martlet/follow.js";
-import { IndexChange } from "./martlet/indexes.js";
+import { IndexChange, listedIndexes } from "./martlet/indexes.js";
 import { Lock } from "./martlet/locks.js";
 import { PATCH_NAMES, operationFields, sendTxn, toFields } from "./martlet/operations.js";
 import { QUERY_NAMES } from "./martlet/queries.js";
@@ -158,14 +158,14 @@ export class Client {
    * @param {import("./martlet/indexes.js").Definition & WaitOptions} options
    */
   async createIndex(name, prefix, options) {
-    checkNames(options, `columns descending unique wait ${CALL_NAMES}`);
+    checkNames(options, `columns descending where perFolder unique wait ${CALL_NAMES}`);
     return new IndexChange(this.#begin(), name, options).create(prefix, options);
   }
 
   /** @param {CallOptions} options @returns {Promise<Index[]>} All indexes of the cluster. */
   async indexes(options = {}) {
     checkNames(options, CALL_NAMES);
-    return (await this.request("GET", "/v1/indexes", options)).indexes;
+    return listedIndexes(await this.request("GET", "/v1/indexes", options));
   }
 
   /**

@@ -1,7 +1,8 @@
 /// Declared indexes. Creation and removal are idempotent, so they are repeated like reads.
 internal import Base
 internal import HTTPCore
-internal import QuerySyntax
+internal import JSONBytes
+package import QuerySyntax
 
 extension Client {
     /// Declares an index on the JSON values of a prefix, unless the same one exists. After a
@@ -9,15 +10,20 @@ extension Client {
     /// - Parameters:
     ///   - columns: members and their types, as in `tags:json,likes:int64`.
     ///   - descending: the columns that queries sort downwards, as in `likes`.
+    ///   - conditions: only rows that meet all of these are indexed. Each column has its type, as
+    ///     in `.column("deleted_at:int64", isNull: true)`.
+    ///   - perFolder: gives each folder directly below the prefix its own order and unique values.
     ///   - wait: returns when the index is ready, and throws if stored rows violate it.
     @discardableResult
     public func createIndex(
         _ name: String, prefix: any MartletKey, columns: String, descending: String = "",
-        unique: Bool = false, wait: Bool = true
+        where conditions: [Condition] = [], perFolder: Bool = false, unique: Bool = false,
+        wait: Bool = true
     ) async throws -> Index {
         let target = try Index.target(of: name)
         let body = try Index.definition(
-            prefix: prefix.keyBytes, columns: columns, descending: descending, isUnique: unique)
+            prefix: prefix.keyBytes, columns: columns, descending: descending,
+            where: conditions.map { try $0.text.get() }, isPerFolder: perFolder, isUnique: unique)
         let request = ClientRequest(
             "PUT", target, headers: [ClientHeader("content-type", "application/json")], body: body)
         let call = forCall()
@@ -34,7 +40,13 @@ extension Client {
 
     /// All indexes of the cluster, in the order of their names.
     public func indexes() async throws -> [Index] {
-        try await pool.read("/v1/indexes").objects("indexes").map(Index.init)
+        let list = try await pool.read("/v1/indexes")
+        let warnings = list.json("warnings") == nil ? [] : try list.objects("warnings")
+        return try list.objects("indexes").map { object in
+            var index = try Index(object)
+            index.warning = warnings.first { $0.text("name") == index.name }?.text("warning")
+            return index
+        }
     }
 
     /// Removes an index, and returns whether it was found. Its rows stay.
@@ -70,11 +82,36 @@ extension Client {
             /// The path of a nested member; nil for the member with the column's name.
             public let path: String?
             public let isDescending: Bool
+
+            init(_ object: ReceivedObject) throws {
+                name = try required(object.text("name"))
+                type = try required(object.text("type"))
+                path = object.text("path")
+                isDescending = object.flag("descending") == true
+            }
+        }
+
+        /// A condition that the indexed rows meet.
+        public struct Filter: Sendable, Hashable {
+            public let column: Column
+            /// Such as `eq` or `is_null`.
+            public let operation: String
+            public let constants: [String]
+
+            init(_ object: ReceivedObject) throws {
+                column = try Column(object)
+                operation = try required(object.text("op"))
+                constants =
+                    object.json("values") == nil
+                    ? [object.text("value")].compactMap { $0 } : try object.texts("values")
+            }
         }
 
         public let name: String
         public let prefix: [UInt8]
         public let columns: [Column]
+        public let conditions: [Filter]
+        public let isPerFolder: Bool
         public let isUnique: Bool
         /// `building`, `ready`, `violated` or `removing`.
         public let state: String
@@ -82,15 +119,17 @@ extension Client {
         public let builtRatio: Double?
         /// The keys of some rows that violate the index.
         public let violations: [[UInt8]]
+        /// Says why the definition is probably not what was meant.
+        public internal(set) var warning: String?
 
         init(_ object: ReceivedObject) throws {
             name = try required(object.text("name"))
             prefix = try required(object.bytes("prefix"))
-            columns = try object.objects("columns").map {
-                Column(
-                    name: try required($0.text("name")), type: try required($0.text("type")),
-                    path: $0.text("path"), isDescending: $0.flag("descending") == true)
-            }
+            columns = try object.objects("columns").map(Column.init)
+            conditions =
+                object.json("where") == nil ? [] : try object.objects("where").map(Filter.init)
+            isPerFolder = object.flag("per_folder") == true
+            warning = object.text("warning")
             isUnique = object.flag("unique") == true
             state = try required(object.text("state"))
             builtRatio = Double(String(decoding: object.json("built_ratio") ?? [], as: UTF8.self))
@@ -108,7 +147,8 @@ extension Client {
 
         /// The body that declares an index.
         package static func definition(
-            prefix: [UInt8], columns: String, descending: String, isUnique: Bool
+            prefix: [UInt8], columns: String, descending: String,
+            where conditions: [QueryText.Condition], isPerFolder: Bool, isUnique: Bool
         ) throws -> [UInt8] {
             let columns = try QueryText(columns: withoutSpaces(Bytes(columns.utf8))).columns
             let descending = QueryText.names(in: withoutSpaces(Bytes(descending.utf8)))
@@ -117,14 +157,34 @@ extension Client {
                     argument: "Only columns of the index can be descending. Name them without "
                         + "their types.")
             }
-            let list = columns.map { column in
-                let name = String(decoding: column.name, as: UTF8.self)
-                return SentObject().with("name", text: name).with("type", text: column.type)
-                    .with("path", text: column.path == nil ? nil : name)
-                    .with("descending", flag: descending.contains(column.name))
+            let list = columns.map {
+                fields(of: $0).with("descending", flag: descending.contains($0.name))
             }
+            // Earlier releases refuse `where` even if it is empty.
+            let filters = conditions.isEmpty ? nil : try conditions.map(fields(ofCondition:))
             return SentObject().with("prefix", bytes: prefix).with("columns", list: list)
-                .with("unique", flag: isUnique).json
+                .with("where", json: filters.map(SentObject.array))
+                .with("per_folder", flag: isPerFolder).with("unique", flag: isUnique).json
+        }
+
+        private static func fields(of column: QueryText.Column) -> SentObject {
+            let name = String(decoding: column.name, as: UTF8.self)
+            return SentObject().with("name", text: name).with("type", text: column.type)
+                .with("path", text: column.path == nil ? nil : name)
+        }
+
+        private static func fields(ofCondition given: QueryText.Condition) throws -> SentObject {
+            let columns = try QueryText(columns: given.column).columns
+            guard columns.count == 1 else {
+                throw MartletError(argument: "A condition has one column, such as status:text.")
+            }
+            let object = fields(of: columns[0]).with("op", text: given.operation)
+            let constants = given.constants.map { JSONText(string: $0).bytes }
+            guard given.operation == "in" else {
+                return object.with("value", json: constants.first)
+            }
+            let list = Bytes("[".utf8) + constants.joined(separator: ",".utf8) + "]".utf8
+            return object.with("values", json: list)
         }
     }
 }

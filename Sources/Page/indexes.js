@@ -5,7 +5,7 @@ import { field, shown } from "./bytes.js";
 import { html } from "./dom.js";
 import { bar, card, empty, note, notice, state, table } from "./parts.js";
 
-/** @typedef {import("./martlet.js").Index & {warning?: string}} Index */
+/** @typedef {import("./martlet.js").Index} Index */
 
 /** @param {string} prefix */
 function link(prefix, key = "") {
@@ -21,13 +21,20 @@ function stateOf({ state: name, built_ratio: ratio = 0 }) {
 }
 
 /** @param {Index} index */
-function cellsOf(index) {
-  const columns = index.columns.map(({ name, path = name, type, descending }) =>
+function contentsOf({ columns, where = [], per_folder: isPerFolder }) {
+  const members = columns.map(({ name, path = name, type, descending }) =>
     `${path}:${type}${descending ? " desc" : ""}`);
+  const conditions = where.map(({ name, path = name, type, op, value, values }) =>
+    `${path}:${type} ${op} ${JSON.stringify(value ?? values) ?? ""}`.trimEnd());
+  return members.join(", ") + (isPerFolder ? " per folder" : "") +
+    (where.length > 0 ? ` where ${conditions.join(" and ")}` : "");
+}
+
+/** @param {Index} index */
+function cellsOf(index) {
   return [
-    html("code", {}, index.name),
-    [link(field(index, "prefix")), index.warning && note(index.warning)],
-    html("code", {}, columns.join(", ")), index.unique ? "yes" : "no", stateOf(index),
+    html("code", {}, index.name), link(field(index, "prefix")), html("code", {}, contentsOf(index)),
+    index.unique ? "yes" : "no", stateOf(index),
   ];
 }
 
@@ -42,11 +49,14 @@ function violationsOf(index) {
 export class Indexes {
   /** @type {Index[] | undefined} */
   #list;
+  /** @type {{name: string, warning: string}[]} */
+  #warnings = [];
   #failure = "";
 
   async load() {
     try {
-      [this.#list, this.#failure] = [(await request("GET", "v1/indexes")).indexes, ""];
+      const { indexes, warnings = [] } = await request("GET", "v1/indexes");
+      [this.#list, this.#warnings, this.#failure] = [indexes, warnings, ""];
     } catch (error) {
       this.#failure = messageOf(error);
     }
@@ -55,7 +65,8 @@ export class Indexes {
   draw() {
     const [list, failure] = [this.#list, this.#failure];
     return [card("indexes", "Indexes", null,
-      html("div", { class: "notices" }, failure && notice("bad", failure), list?.map(violationsOf)),
+      html("div", { class: "notices" }, failure && notice("bad", failure), list?.map(violationsOf),
+        this.#warnings.map(({ name, warning }) => notice("warning", `${name}: `, warning))),
       list?.length ? table(["Name", "Prefix", "Columns", "Unique", "State"], list.map(cellsOf))
         : !failure && empty(list ? "No prefix has an index." : "Loading…"),
       note("Declare one with ", html("code", {}, "martlet index create"),

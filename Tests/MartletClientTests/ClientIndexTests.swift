@@ -3,6 +3,19 @@ import MartletClient
 import Testing
 
 @Suite struct ClientIndexTests {
+    @Test func anIndexHasConditionsFoldersAndAWarning() async throws {
+        try await withNode { db, _ in
+            try await db.txn(then: [try .put("p/u/1", ["n": 1])])
+            let index = try await db.createIndex(
+                "own", prefix: "p/", columns: "x:text",
+                where: [.column("n:int64", in: [1, 2]), .column("a.b:text", isNull: true)],
+                perFolder: true)
+            #expect(index.conditions.map(\.constants) == [["1", "2"], []] && index.isPerFolder)
+            #expect(index.conditions.last?.column.path == "a.b" && index.warning != nil)
+            #expect(try await db.indexes().first?.warning == index.warning)
+        }
+    }
+
     @Test func sortedPagesUseAnIndexAndKeepTheirVersion() async throws {
         try await withNode { db, _ in
             try await db.txn(then: (0..<30).map { try .put("p/\($0)", ["a": ["n": $0]]) })

@@ -21,6 +21,7 @@ package struct ExactNumber: Hashable, Sendable {
     private static let exponentMax = 1 << 40
 
     package init(whole: Int) { floor = Int128(whole) }
+    package init(units: Int128) { floor = units }
 
     /// Multiplies a number by 10^`scale`.
     /// - Parameter text: a well-formed JSON number.

@@ -1,20 +1,32 @@
 // Declared indexes. Creation and removal are idempotent, so they are repeated like reads.
 import { need } from "./arguments.js";
 import { MartletError, UniqueViolation } from "./errors.js";
-import { columnFields } from "./queries.js";
+import { columnFields, indexConditionFields } from "./queries.js";
 import { toBody } from "./transport.js";
 import { toBase64, toBinary } from "./values.js";
 import { pauseOf, sleep } from "./waiting.js";
 
 /**
- * @typedef {{columns: Record<string, string>, descending?: readonly string[], unique?: boolean}}
- *   Definition
+ * @typedef {{columns: Record<string, string>, descending?: readonly string[], unique?: boolean,
+ *   where?: readonly import("./queries.js").Condition[], perFolder?: boolean}} Definition
+ *   The columns of `where` have their types, as in `[["deleted_at:int64", "is_null"]]`.
  * @typedef {import("./arguments.js").CallOptions & {wait?: boolean}} WaitOptions
  * @typedef {{name: string, prefix?: string, prefix_base64?: string, unique: boolean,
  *   columns: {name: string, type: string, path?: string, descending?: boolean}[],
+ *   where?: {name: string, type: string, path?: string, op: string, value?: string,
+ *     values?: string[]}[], per_folder?: boolean, warning?: string,
  *   state: "building" | "ready" | "violated" | "removing", built_ratio?: number,
  *   violations?: {key?: string, key_base64?: string}[]}} Index As the node describes it.
  */
+
+/**
+ * Gives each listed index its warning.
+ * @param {{indexes: Index[], warnings?: {name: string, warning: string}[]}} list
+ * @returns {Index[]}
+ */
+export function listedIndexes({ indexes, warnings = [] }) {
+  return indexes.map((index) => ({ ...index, ...warnings.find((w) => w.name === index.name) }));
+}
 
 export class IndexChange {
   #send;
@@ -36,14 +48,18 @@ export class IndexChange {
   }
 
   /** @param {import("./arguments.js").Key} prefix @param {Definition} definition */
-  async create(prefix, { columns, descending = [], unique }) {
+  async create(prefix, { columns, descending = [], where = [], perFolder, unique }) {
     const fields = columnFields(columns);
     need(Array.isArray(descending) && descending.every((name) => Object.hasOwn(columns, name)),
       "descending must be an array that names columns of the index.");
+    need(Array.isArray(where), "where must be an array.");
     const declared = await this.#send("PUT", toBody({
       prefix_base64: toBase64(toBinary(prefix, "prefix")),
       columns: fields.map((each) => ({ ...each, descending: descending.includes(each.name) })),
       unique,
+      // Earlier releases refuse these fields, even without content.
+      where: where.length > 0 ? where.map(indexConditionFields) : undefined,
+      per_folder: perFolder || undefined,
     }));
     if (this.#options.wait === false) return declared;
     const index = await this.#poll(declared, "building");

@@ -72,6 +72,17 @@ export function columnFields(columns) {
     .map(([name, type]) => ({ name, type, path: name.includes(".") ? name : undefined }));
 }
 
+/**
+ * The column of such a condition has its type, as in `["deleted_at:int64", "is_null"]`.
+ * @param {Condition} condition
+ */
+export function indexConditionFields(condition) {
+  const [typed, name, type] = /^(.*):(.*)$/s.exec(condition?.[0]) ?? [];
+  need(typed !== undefined, 'Give conditions with types, such as [["status:text", "eq", "new"]].');
+  const fields = conditionFields(condition, { [condition[0]]: type });
+  return { ...fields, column: undefined, ...columnFields({ [name]: type })[0] };
+}
+
 /** @param {QueryOptions & Fields} query */
 export function queryFields(query) {
   for (const name of ["where", "whereAny", "aggregates", "orderBy"]) {

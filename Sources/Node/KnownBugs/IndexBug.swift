@@ -26,4 +26,8 @@ package enum IndexBug: String, CaseIterable, Hashable, Sendable {
     case probePassesTouch
     /// A unique index is checked for duplicates before all regions enforce it.
     case checkPrecedesEnforcement
+    /// A row that begins to meet the conditions of an index claims nothing if its columns stay.
+    case revivedRowMakesNoClaim
+    /// A claim in a folder asks only its own region, although the folder is split.
+    case claimStaysInRegion
 }

@@ -24,7 +24,7 @@ const CELL_CHARACTERS_MAX = 200;
 const NUMERIC = /^(int64|decimal|float64)/;
 const TYPES = [
   "text", "text_lower", "int64", "decimal(38,2)", "float64", "bool", "date", "timestamp",
-  "timestamp_ntz", "json",
+  "timestamp_ntz", "timestamp_ns", "json",
 ];
 /** @type {Record<string, string>} */
 const COMPARISONS = {

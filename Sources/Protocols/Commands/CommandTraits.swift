@@ -45,7 +45,7 @@ extension Command {
         case .feed(let step): step.isForArchive ? .release6 : .release3
         case .restore: .release3
         case .open(let step): step.level
-        case .index: .release7
+        case .index(let step): step.level
         }
     }
 

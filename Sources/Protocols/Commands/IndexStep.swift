@@ -3,6 +3,7 @@
 /// Every step can be repeated. One with keys goes to the region of its first key, which does its
 /// own part and returns the rest.
 package import Base
+internal import QueryEngine
 package import Replication
 package import Transactions
 
@@ -17,6 +18,12 @@ package enum IndexStep: Hashable, Sendable {
         case .table: nil
         case .sections(let order): KeyRange(only: order.keys.start)
         }
+    }
+
+    /// The other steps have such a definition only after all stores have its feature.
+    var level: ProgramLevel {
+        guard case .table(.declare(let definition)) = self else { return .release7 }
+        return definition.columns.needsRelease8 ? StoredFeature.indexScopes.level : .release7
     }
 
     /// A full disk refuses only a new index, because a removal needs the other steps.
@@ -58,6 +65,8 @@ package struct SectionReport: Hashable, Sendable {
     /// The indexes that the region still builds or removes, by id, with how much of each is built,
     /// in thousandths.
     package var unfinished: [Timestamp: UInt64]
+    /// What the builds of this leader have counted, by the id of the index.
+    package var fits: [Timestamp: IndexFit] = [:]
 
     package init(rest: KeyRange? = nil, revision: Timestamp, unfinished: [Timestamp: UInt64] = [:])
     {

@@ -69,6 +69,7 @@ struct CheckedQuery: Sendable {
 
     /// The first program that understands all of the text.
     var level: ProgramLevel {
+        if columns.contains(where: { $0.type == .nanoTimestamp }) { return .release8 }
         if needsRelease7 { return .release7 }
         return needsRelease5 ? .release5 : needsRelease4 ? .release4 : .release3
     }

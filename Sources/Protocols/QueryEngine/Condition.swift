@@ -86,6 +86,8 @@ final class Condition: Sendable {
             number = TimeCell.microseconds(of: constant).map { ExactNumber(whole: $0) }
         case .localTimestamp:
             number = TimeCell.microseconds(ofLocalOrUTC: constant).map { ExactNumber(whole: $0) }
+        case .nanoTimestamp:
+            number = TimeCell.nanoseconds(of: constant).map { ExactNumber(units: $0) }
         case .float64:
             let isNumber = JSONScanner(constant)?.number(at: 0) == constant.count
             let value = isNumber ? Double(number: constant) : Double(notFinite: constant)

@@ -3,7 +3,7 @@ internal import Base
 internal import JSONBytes
 
 struct Containment: Sendable {
-    private let constant: Bytes
+    let constant: Bytes
     /// nil for a column of JSON.
     private let search: PatternSearch?
     private let number: JSONNumber?

@@ -1,4 +1,4 @@
-/// The columns of an index, and the cells that a value has in them.
+/// The columns and conditions of an index, and the cells that a value has in them.
 ///
 /// A value is read exactly as a query reads it. The cells are part of stored keys, and the cleanup
 /// computes them again to find those keys. So the cells of every value are frozen.
@@ -9,6 +9,8 @@ package import QuerySyntax
 extension Limits {
     /// Columns of one index. Each write under its prefix converts all of them.
     package static let columnsPerIndex = 8
+    /// Conditions of one index. Each write under its prefix evaluates all of them.
+    package static let conditionsPerIndex = 4
     /// Bytes of the cells of one entry, so that a block of a table has several entries.
     package static let indexCellBytes = 1 << 10
     /// Elements of an indexed list. Each one costs about as much as a written key.
@@ -30,10 +32,24 @@ package struct IndexColumn: Hashable, Sendable {
     }
 }
 
+/// A condition that a row must meet to have entries.
+package struct IndexCondition: Hashable, Sendable {
+    package var column: IndexColumn
+    package var operation: String
+    package var constants: [Bytes]
+
+    package init(_ column: IndexColumn, _ operation: String, _ constants: [Bytes] = []) {
+        (self.column, self.operation, self.constants) = (column, operation, constants)
+    }
+}
+
 package struct IndexCells: Hashable, Sendable {
-    /// One `GroupKey`, or one for each distinct element of the list.
+    /// One `GroupKey`, or one for each distinct element of the list. A row that does not meet the
+    /// conditions has none.
     package var keys: [Bytes]
     package var hasNull: Bool
+    /// A bit for each of `IndexColumns.members` that was read, and was not NULL.
+    package var present: UInt64
 }
 
 /// It is a class, so that a copy of a section retains one object instead of thirty arrays.
@@ -42,32 +58,78 @@ package final class IndexColumns: Hashable, Sendable {
     package let declared: [IndexColumn]
     /// The place of the `json` column, whose elements are indexed.
     package let list: Int?
-    /// A query that selects the declared columns.
+    package let conditions: [IndexCondition]
+    /// Whether the entries have the `folderCell` of their row before the cells of the columns.
+    package let isPerFolder: Bool
+    /// The declared columns, and then those that only conditions have.
+    package let members: [IndexColumn]
+    /// A query that selects the members, and has the conditions.
     let query: Query
     private let layout: RowReader.Layout
 
     /// The room for usual cells: two numbers and a short text.
     private static let usualBytes = 80
 
-    package init(_ columns: [IndexColumn]) throws(QueryMistake) {
+    package init(
+        _ columns: [IndexColumn], where conditions: [IndexCondition] = [], isPerFolder: Bool = false
+    ) throws(QueryMistake) {
         guard (1...Limits.columnsPerIndex).contains(columns.count) else {
             throw QueryMistake(
                 .columns, nil,
                 "An index has 1 to \(Limits.columnsPerIndex) columns; this one has "
                     + "\(columns.count). Name the members that queries compare or sort by.")
         }
+        declared = columns.map(\.usual)
+        self.conditions = conditions.map {
+            IndexCondition($0.column.usual, $0.operation, $0.constants)
+        }
+        self.isPerFolder = isPerFolder
+        members = try Self.members(declared, self.conditions)
         var text = QueryText()
-        text.columns = columns.map { .init(name: $0.name, type: $0.type, path: $0.path) }
+        text.columns = members.map(\.ofQuery)
+        text.conditions = conditions.map {
+            .init(column: $0.column.name, operation: $0.operation, constants: $0.constants)
+        }
         query = try Query(text)
         layout = query.layout
         list = query.columns[columns.indices].firstIndex { $0.type == .json }
-        declared = zip(columns, query.columns).map {
-            IndexColumn(
-                name: $0.name, type: $1.type.name, path: $0.path, isDescending: $0.isDescending)
-        }
         for place in columns.indices {
             if let detail = mistake(at: place) { throw QueryMistake(.columns, place, detail) }
         }
+    }
+
+    private static func members(
+        _ columns: [IndexColumn], _ conditions: [IndexCondition]
+    ) throws(QueryMistake) -> [IndexColumn] {
+        guard conditions.count <= Limits.conditionsPerIndex else {
+            throw QueryMistake(
+                .conditions, nil,
+                "An index has at most \(Limits.conditionsPerIndex) conditions; this one has "
+                    + "\(conditions.count). Leave the others to its queries.")
+        }
+        var members = columns
+        for (place, column) in conditions.map(\.column).enumerated() {
+            var alone = QueryText()
+            alone.columns = [column.ofQuery]
+            let source: Query.Column.Source
+            do { source = try Query(alone).columns[0].source } catch {
+                throw QueryMistake(.conditions, place, error.detail)
+            }
+            guard source == .member else {
+                throw QueryMistake(
+                    .conditions, place,
+                    "\(column.name.cited) is no member of a value. Select keys by the prefix.")
+            }
+            let known = members.first { $0.name == column.name }
+            guard known?.ofQuery ?? column.ofQuery == column.ofQuery else {
+                throw QueryMistake(
+                    .conditions, place,
+                    "The index has \(column.name.cited) with another type or path already. Use "
+                        + "the same, or another name with a path.")
+            }
+            if known == nil { members.append(column) }
+        }
+        return members
     }
 
     private func mistake(at place: Int) -> String? {
@@ -89,9 +151,41 @@ package final class IndexColumns: Hashable, Sendable {
 
     /// All other properties follow from the declaration.
     package static func == (left: IndexColumns, right: IndexColumns) -> Bool {
-        left.declared == right.declared
+        left.declared == right.declared && left.conditions == right.conditions
+            && left.isPerFolder == right.isPerFolder
     }
     package func hash(into hasher: inout Hasher) { hasher.combine(declared) }
+
+    /// Whether it has anything that a program of `ProgramLevel.release7` does not know.
+    package var needsRelease8: Bool {
+        isPerFolder || !conditions.isEmpty || query.level >= .release8
+    }
+
+    /// It does not count towards `indexCellBytes`, because the limit of keys bounds it.
+    package static func folderCell(_ folder: ArraySlice<UInt8>) -> Bytes {
+        var key = GroupKey()
+        folder.withUnsafeBytes { key.append(.bytes($0)) }
+        return key.bytes
+    }
+
+    /// Why a value is odd, as the rest of a sentence about its key. It shows nothing of the value.
+    package func oddity(of value: UnsafeRawBufferPointer) -> String {
+        var row = RowReader(layout)
+        do throws(QueryFailure) {
+            try row.begin(key: .init(start: nil, count: 0), value: value, version: 0)
+            for place in query.conditions.map(\.column) + declared.indices {
+                _ = try row.cell(place)
+            }
+        } catch {
+            guard case .mismatch(_, let place?, let shown) = error else {
+                return "is no JSON object. Keep such values under another prefix"
+            }
+            let column = query.columns[place]
+            return "has no \(column.type.name) in \(column.name.cited). "
+                + column.type.advice(forJSON: shown)
+        }
+        return "exceeds the limits of indexed values. Index shorter texts or lists"
+    }
 
     /// Returns nil for an *odd* value: it is no object, has a wrong type, or exceeds a limit.
     // Hot path: every write under an index.
@@ -99,13 +193,22 @@ package final class IndexColumns: Hashable, Sendable {
         var row = RowReader(layout)
         var key = GroupKey(bytes: Bytes(capacity: Self.usualBytes))
         var hasNull = false
+        var present: UInt64 = 0
         var elements: [Bytes] = []
         var listOffset = 0
         do throws(QueryFailure) {
             try row.begin(key: .init(start: nil, count: 0), value: value, version: 0)
+            // All conditions are evaluated, because a scan may report a wrong type in any of them.
+            var isMet = true
+            for condition in query.conditions {
+                let cell = try row.cell(condition.column)
+                if case .null = cell {} else { present |= 1 << condition.column }
+                isMet = condition.holds(for: cell) && isMet
+            }
+            guard isMet else { return IndexCells(keys: [], hasNull: false, present: present) }
             for place in declared.indices {
                 let cell = try row.cell(place)
-                if case .null = cell { hasNull = true }
+                if case .null = cell { hasNull = true } else { present |= 1 << place }
                 if place == list {
                     guard let found = Self.elements(of: cell) else { return nil }
                     (elements, listOffset) = (found, key.bytes.count)
@@ -126,7 +229,7 @@ package final class IndexColumns: Hashable, Sendable {
             list == nil
             ? [others] : elements.map { Bytes(others[..<listOffset]) + $0 + others[listOffset...] }
         guard keys.allSatisfy({ $0.count <= Limits.indexCellBytes }) else { return nil }
-        return IndexCells(keys: keys, hasNull: hasNull)
+        return IndexCells(keys: keys, hasNull: hasNull, present: present)
     }
 
     /// The distinct cells of the elements that `contains` can find, or else NULL; nil for too many.
@@ -150,6 +253,17 @@ package final class IndexColumns: Hashable, Sendable {
         var null = GroupKey()
         null.append(.null)
         return [null.bytes]
+    }
+}
+
+extension IndexColumn {
+    fileprivate var ofQuery: QueryText.Column { .init(name: name, type: type, path: path) }
+
+    /// With the usual spelling of its type, if that is one.
+    fileprivate var usual: IndexColumn {
+        var column = self
+        column.type = ColumnType(name: type)?.name ?? type
+        return column
     }
 }
 

@@ -16,6 +16,8 @@ package struct IndexPlan {
     /// A bit for each condition that restricts the cells, and for each by which a walk seeks.
     private var used: UInt64 = 0
     private var sought: UInt64 = 0
+    /// A condition of the index that the query does not ensure.
+    private var lacking: IndexCondition?
     private let query: Query
     private let index: IndexColumns
 
@@ -25,6 +27,9 @@ package struct IndexPlan {
         (self.query, self.index) = (query, index)
         let conditions =
             alternative.map { query.conditions + [query.alternatives[$0]] } ?? query.conditions
+        // An index seeks by its own conditions, because it has no other entries.
+        (sought, lacking) = index.compare(with: conditions, of: query)
+        used = sought
         columns.reserveCapacity(index.declared.count + 1)
         for place in index.declared.indices {
             var cells = CellRanges(
@@ -90,6 +95,7 @@ package struct IndexPlan {
 
     /// Why the index cannot serve the query, as a clause.
     package var obstacle: String? {
+        if let lacking { return lacking.obstacle }
         guard let list = index.list, list >= listedCount else { return nil }
         return "where needs contains for its list \(index.declared[list].name.cited), and eq "
             + "for each column before that"

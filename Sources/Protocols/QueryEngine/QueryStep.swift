@@ -88,12 +88,7 @@ package enum QueryFailure: Error, Hashable, Sendable {
         switch self {
         case .mismatch(_, let place?, let shown) where query.columns.indices.contains(place):
             let column = query.columns[place]
-            let isLocal = shown.dropFirst().dropLast().withUnsafeBytes {
-                column.type == .timestamp && TimeCell.microseconds(ofLocal: $0) != nil
-            }
-            let advice =
-                isLocal
-                ? "Declare times without a zone as timestamp_ntz" : "Correct the value or the type"
+            let advice = column.type.advice(forJSON: shown)
             return column.source == .key
                 ? "is no text. Declare _key as bytes"
                 : "has \(String(decoding: shown, as: UTF8.self)) in \(column.name.cited), which is "

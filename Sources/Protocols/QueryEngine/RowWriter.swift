@@ -65,7 +65,9 @@ struct RowWriter {
     /// Takes the cells of a row in their order.
     // Hot path: once per row and selected column.
     mutating func append(_ cell: Cell, at index: Int) {
-        if format == .arrow {
+        if format == .arrow, case .nanoTimestamp = types[index], case .number(let time) = cell {
+            TimeCell.text(ofNanoseconds: time).withUnsafeBytes { append(.bytes($0), at: index) }
+        } else if format == .arrow {
             columnBytes += columns[index].append(cell, row: rowCount)
         } else {
             json.append(contentsOf: labels[index])
@@ -112,6 +114,8 @@ struct RowWriter {
                 CivilTime(microseconds: Int(clamping: time)).append(to: &$0)
                 if type == .timestamp { $0.append(UInt8(ascii: "Z")) }
             }
+        case (.number(let time), .nanoTimestamp):
+            quoted { $0 += TimeCell.text(ofNanoseconds: time) }
         case (.number(let number), _): ExactNumber.append(number, scale: type.scale ?? 0, to: &json)
         case (.float(let number), _) where number.isFinite: json += number.description.utf8
         case (.float(let number), _):

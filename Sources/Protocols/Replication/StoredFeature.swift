@@ -13,6 +13,8 @@ package enum StoredFeature: String, CaseIterable, Comparable, Hashable, Sendable
     /// A conversion has begun, so only some files are encrypted.
     case encrypting, decrypting
     case indexes
+    /// Indexes with conditions, folders or times with nine digits.
+    case indexScopes = "index_scopes"
     case jwt
     case audienceClaim = "audience_claim"
     case allowance = "write_bytes_per_day"
@@ -37,6 +39,7 @@ package enum StoredFeature: String, CaseIterable, Comparable, Hashable, Sendable
         case .outcomes: (6, .release6, .clusterState, "async_outcomes")
         case .encrypted, .encrypting, .decrypting: (6, .release6, .local, "encryption")
         case .indexes: (7, .release7, .leader, "indexes")
+        case .indexScopes: (7, .release8, .leader, "where, per_folder and timestamp_ns in indexes")
         case .jwt: (7, .release7, .tokens, "sign-in with JWTs")
         case .audienceClaim: (7, .release8, .tokens, "audience_claim")
         case .allowance: (7, .release8, .tokens, "write_bytes_per_day")

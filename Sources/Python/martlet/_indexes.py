@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from urllib.parse import quote
 
 from ._errors import InvalidRequest, UniqueViolation
-from ._queries import column_fields, listed
+from ._queries import Condition, column_fields, index_condition, listed
 from ._reads import Reads
 from ._request import Request
 from ._transport import encode_body, pauses
@@ -28,6 +28,11 @@ class Index:
     built_ratio: float | None
     #: The keys of some rows that violate it.
     violations: list[bytes]
+    #: The conditions as `create_index` takes them, with their constants as text.
+    where: list[Condition] = field(default_factory=list)
+    per_folder: bool = False
+    #: Says why the definition is probably not what was meant.
+    warning: str | None = None
 
 
 class Indexes(Reads):
@@ -38,10 +43,16 @@ class Indexes(Reads):
         *,
         columns: Mapping[str, str],
         descending: Sequence[str] = (),
+        where: Sequence[Condition] = (),
+        per_folder: bool = False,
         unique: bool = False,
         wait: bool = True,
     ) -> Index:
         """Declares an index on the JSON values of a prefix, unless the same one exists.
+
+        Only rows that meet `where` are indexed. Its columns have their types, as in
+        `[("deleted_at:int64", "is_null")]`. With `per_folder`, each folder directly below the
+        prefix has its own order and unique values.
 
         With `wait` it returns when the index is ready, and raises `UniqueViolation` if stored rows
         violate it. After any failure the index may exist, and the call may be repeated.
@@ -50,11 +61,16 @@ class Indexes(Reads):
         fields, downwards = column_fields(columns), listed(descending, "descending")
         if not columns.keys() >= set(downwards):
             raise ValueError("descending must name columns of the index.")
-        body = {
+        body: Json = {
             **encode("prefix", prefix),
             "columns": [each | {"descending": each["name"] in downwards} for each in fields],
             "unique": to_flag(unique, "unique"),
         }
+        # Earlier releases refuse these fields, even without content.
+        if conditions := listed(where, "where"):
+            body["where"] = [index_condition(each) for each in conditions]
+        if to_flag(per_folder, "per_folder"):
+            body["per_folder"] = True
         document = await self.send(Request("PUT", path, encode_body(body)))
         if not should_wait:
             return _index_of(document)
@@ -75,7 +91,8 @@ class Indexes(Reads):
     async def indexes(self) -> list[Index]:
         """Returns all indexes of the cluster, in the order of their names."""
         response = await self.send(Request.get("/v1/indexes"))
-        return [_index_of(each) for each in response["indexes"]]
+        warnings = {each["name"]: each for each in response.get("warnings", ())}
+        return [_index_of(each | warnings.get(each["name"], {})) for each in response["indexes"]]
 
     async def remove_index(self, name: str, *, wait: bool = True) -> bool:
         """Removes an index, and returns whether it was found. Its rows stay.
@@ -118,4 +135,12 @@ def _index_of(document: Json) -> Index:
         document["state"],
         document.get("built_ratio"),
         [decode(each, "key") for each in document.get("violations", ())],
+        [_condition_of(each) for each in document.get("where", ())],
+        document.get("per_folder", False),
+        document.get("warning"),
     )
+
+
+def _condition_of(fields: Json) -> Condition:
+    column = f"{fields.get('path', fields['name'])}:{fields['type']}"
+    return (column, fields["op"], *(fields[name] for name in ("value", "values") if name in fields))

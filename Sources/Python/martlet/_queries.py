@@ -95,6 +95,15 @@ def query_fields(
     return fields
 
 
+def index_condition(condition: Condition) -> Json:
+    """The column of such a condition has its type, as in `("deleted_at:int64", "is_null")`."""
+    fields = _condition(condition)
+    name, colon, kind = str(fields.pop("column")).rpartition(":")
+    if not colon:
+        raise ValueError('The column of a condition needs its type, as in "status:text".')
+    return column_fields({name: kind})[0] | fields
+
+
 def _date_readers(clauses: Json) -> dict[str, Callable[[str], date]]:
     """Returns the parser of each date and time that a row of this query may have."""
     parsers: dict[str, Callable[[str], date]] = {

@@ -1,7 +1,8 @@
 """Hooks of Schemathesis for the declaration of an index.
 
-Random text is no type, so a request that keeps to its schema gets real types. Its names and flags
-stay random. No refusal of such a request is excused.
+Random text is no type, so a request that keeps to its schema gets real types and comparisons.
+Its names, constants and flags stay random.
+No refusal of such a request is excused.
 """
 
 import schemathesis
@@ -18,6 +19,11 @@ def column(number, given):
     return given | names | {"type": TYPES[number]}
 
 
+def condition(number, given):
+    constant = given.get("value", "")[:MEMBER_LENGTH]
+    return {"name": f"w{number}", "type": "text", "op": "ne", "value": constant}
+
+
 @schemathesis.hook
 def before_call(context, case, kwargs):
     is_valid = case.meta and case.meta.generation.mode is schemathesis.GenerationMode.POSITIVE
@@ -28,4 +34,5 @@ def before_call(context, case, kwargs):
     case.body = body | {
         "prefix": f"{case.path_parameters['name']}/",
         "columns": [column(*each) for each in enumerate(body["columns"])],
+        "where": [condition(*each) for each in enumerate(body.get("where") or ())],
     }

@@ -7,6 +7,8 @@ from harness import Node, until
 Json = dict[str, Any]
 EMAIL: Json = {"prefix": "users/", "columns": [{"name": "email", "type": "text_lower"}]}
 UNIQUE = EMAIL | {"unique": True}
+NOT_DELETED: Json = {"name": "deleted", "type": "int64", "op": "is_null"}
+LIVE = UNIQUE | {"where": [NOT_DELETED]}
 
 
 def built(node: Node, name: str = "email") -> Json:
@@ -46,5 +48,5 @@ def holders(node: Node, address: str) -> list[str]:
     return [row["_key"] for row in page["rows"]]
 
 
-def has_format(node: Node) -> bool:
-    return "indexes" in (node.data / "IDENTITY").read_text().split()
+def has_format(node: Node, feature: str = "indexes") -> bool:
+    return feature in (node.data / "IDENTITY").read_text().split()

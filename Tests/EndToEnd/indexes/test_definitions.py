@@ -1,7 +1,18 @@
 """The routes of indexes, their states, events and metrics, and the data format."""
 
 import pytest
-from declared import EMAIL, UNIQUE, add_users, built, declare, has_format, holders, names, remove
+from declared import (
+    EMAIL,
+    NOT_DELETED,
+    UNIQUE,
+    add_users,
+    built,
+    declare,
+    has_format,
+    holders,
+    names,
+    remove,
+)
 from harness import until
 
 PATH = "/v1/indexes/email"
@@ -49,6 +60,12 @@ def test_an_invalid_definition_changes_nothing(start):
         columns("text", name="_key"),
         columns("text", "int64", name="twice"),
         columns(*["text"] * 8, path="p" * 250),
+        {"where": [NOT_DELETED] * 5},
+        {"where": [NOT_DELETED | {"op": "like"}]},
+        {"where": [NOT_DELETED | {"op": "eq", "value": "x"}]},
+        {"where": [NOT_DELETED | {"name": "email"}]},
+        {"where": [NOT_DELETED | {"type": None}]},
+        {"per_folder": "yes"},
     ]
     for mistake in mistakes:
         assert node.send("PUT", PATH, EMAIL | mistake).code == "invalid_argument", mistake

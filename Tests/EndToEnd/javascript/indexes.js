@@ -30,3 +30,13 @@ export async function aDuplicateIsNoConflict(db) {
   equal([error instanceof UniqueViolation, error.index, error.key, calls], [true, "one", "u/3", 1]);
   await db.removeIndex("one");
 }
+
+export async function anIndexHasConditionsFoldersAndAWarning(db) {
+  await db.put("f/u/1", { state: "new" });
+  const where = [["state:text", "in", ["new"]], ["a.gone:date", "is_null"]];
+  await fails("TypeError", () => db.createIndex("own", "f/", { columns, where: [["n", "eq", 1]] }));
+  const index = await db.createIndex("own", "f/", { columns, where, perFolder: true });
+  equal([index.where[0].values, index.where[1].path, index.per_folder], [["new"], "a.gone", true]);
+  equal([/spelling/.test(index.warning), (await db.indexes())[0].warning], [true, index.warning]);
+  await db.removeIndex("own");
+}

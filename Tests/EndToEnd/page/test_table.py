@@ -136,9 +136,13 @@ def test_indexes_are_listed_and_a_table_names_its_own(page, new_cluster):
     fill(node, "<b>/", [json.dumps({"n": n, "<i>": min(n, 48)}) for n in range(50)])
     cluster.command("index", "create", "by-n", "<b>/", "-c", "n:int64", "--descending", "n")
     cluster.command("index", "create", "one", "<b>/", "-c", "<i>:int64", "--unique", "--no-wait")
+    scope = ["--per-folder", "--where", "n:int64.gt.1"]
+    cluster.command("index", "create", "own", "<b>/", "-c", "<u>:text", *scope)
     page.open(f"{node.url}/ui/#/indexes")
     first = ["by-n", "<b>/", "n:int64 desc", "no", "Ready"]
-    page.wait("#indexes td", [*first, "one", "<b>/", "<i>:int64", "yes", "Violated"])
+    last = ["own", "<b>/", '<u>:text per folder where n:int64 gt "1"', "no", "Ready"]
+    page.wait("#indexes td", [*first, "one", "<b>/", "<i>:int64", "yes", "Violated", *last])
+    assert 'a value in "<u>"' in page.texts("#indexes .notice")[-1]
     page.wait("#indexes .notice a", ["<b>/048", "<b>/049"])
     page.click("#indexes td a")
     page.click("button", "Table")

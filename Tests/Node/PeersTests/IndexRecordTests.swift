@@ -36,6 +36,28 @@ import Transactions
         #expect(again == commands && read.level == .release7)
     }
 
+    @Test(arguments: 0..<3) func newKindsOfDefinitionsNeedLevel12(kind: Int) throws {
+        let column = IndexColumn(name: [0x6E], type: kind == 0 ? "timestamp_ns" : "text")
+        let definition = try IndexDefinition(
+            name: "a", prefix: .least, columns: [column],
+            where: kind == 1 ? [IndexCondition(column, "in", [[], [0x61]])] : [],
+            isPerFolder: kind == 2)
+        #expect(try IndexDefinition(decoding: definition.encoded) == definition)
+        #expect(Command.index(.table(.declare(definition))).level == .release8)
+        var table = IndexTable()
+        _ = table.apply(.declare(index.definition), at: index.id)
+        #expect(table.features == [.indexes])
+        table = IndexTable()
+        _ = table.apply(.declare(definition), at: index.id)
+        #expect(table.features == [.indexScopes, .indexes])
+    }
+
+    @Test func otherDefinitionsKeepTheirBytes() {
+        let column: Bytes = [1, 0x6E, 4] + "text".utf8 + [1, 1, 0x70, 1]
+        let wanted: Bytes = [1, 0x61, 1, 0xFF, 0, 1] + column
+        #expect(Bytes(index.definition.encoded.dropFirst(8)) == wanted)
+    }
+
     @Test func outcomesComeBack() throws {
         let report = SectionReport(
             rest: index.definition.keys, revision: index.id, unfinished: [index.id: 0])

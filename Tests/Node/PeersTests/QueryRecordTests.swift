@@ -82,6 +82,13 @@ import Transactions
         #expect(received == commands)
     }
 
+    @Test func timesWithNineDigitsNeedLevel12() throws {
+        var text = QueryText()
+        try text.add(columns: Bytes("t:timestamp_ns".utf8))
+        let step = QueryStep(.evaluate(try Query(text), .lines, limit: nil), over: .all)
+        #expect(Command.transaction(Transaction(then: [.query(step)])).level == .release8)
+    }
+
     @Test func onlyWhatAnEarlierLeaderMaySkipKeepsItsLevel() throws {
         var plain = QueryText()
         try plain.add(columns: Bytes("n:int64".utf8))

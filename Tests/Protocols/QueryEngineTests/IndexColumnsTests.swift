@@ -28,6 +28,7 @@ import Testing
         #expect(try cells(#"{"a":{"b":0.7}}"#, "a.b:decimal(3,1)") == [seven])
         #expect(try cells(#"{"a":"1970-01-08"}"#, "a:date") == [seven])
         #expect(try cells(#"{"a":"1970-01-01T01:00:00.000007+01:00"}"#, "a:timestamp") == [seven])
+        #expect(try cells(#"{"a":"1970-01-01T00:00:00.000000007Z"}"#, "a:timestamp_ns") == [seven])
         #expect(try cells(#"{"a":"A\u0000"}"#, "a:text") == [[1, 65, 0, 255, 0, 0]])
         #expect(try cells(#"{"a":"A"}"#, "a:text_lower:-") == [[1, 158, 255, 255]])
         #expect(try cells(#"{"b":["A"]}"#, "a:bool b:json c:text") == [[2, 3, 1, 65, 0, 0, 2]])

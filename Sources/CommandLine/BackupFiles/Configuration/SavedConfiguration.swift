@@ -111,7 +111,7 @@ extension SavedConfiguration.Item {
 
 extension AnswerValue {
     /// The value as JSON.
-    var encoded: String {
+    package var encoded: String {
         switch self {
         case .text(let bytes): JSONObject.quoted(String(decoding: bytes, as: UTF8.self))
         case .number(let number): "\(number)"

@@ -75,8 +75,9 @@ struct IndexCall {
         }
         return CommandFailure(
             .dataWrong, "unique_violation",
-            "the index \(name) refuses new duplicates, but stored rows are duplicates or do "
-                + "not fit its columns, such as \(keys.joined(separator: ", "))",
+            "stored rows are duplicates or do not fit the columns of the index \(name), such as "
+                + "\(keys.joined(separator: ", ")); the index stays, and refuses to write further "
+                + "such rows with unique_violation or type_mismatch",
             advice: "correct these rows and \(next); or "
                 + server.command("index remove", shellQuoted(name)))
     }
@@ -84,4 +85,12 @@ struct IndexCall {
 
 extension AnswerObject {
     var builtPercent: Int? { real("built_ratio").map { Int(min(max($0, 0), 1) * 100) } }
+
+    /// Prints what the node has to say about an index, if anything.
+    func reportWarning() {
+        guard let warning = text("warning") else { return }
+        let fact = TextTable.printable("the index \(text("name") ?? ""): \(warning)")
+        let advice = "to correct a definition, remove the index and create it again"
+        report(Diagnosis(.warning, "index_does_not_fit", fact, advice: advice), format: .text)
+    }
 }

@@ -1,11 +1,14 @@
 /// `martlet index`: declares, lists and removes the indexes of a cluster.
 ///
 /// The cluster builds and removes an index by itself, so the end of a command cancels nothing.
+internal import API
 internal import ArgumentParser
+internal import BackupFiles
 internal import Base
 internal import CommandSupport
 internal import HTTPCore
 internal import MartletClient
+internal import QuerySyntax
 internal import Settings
 internal import Terminal
 
@@ -34,6 +37,7 @@ struct CreateIndexCommand: AsyncParsableCommand {
 
               martlet index create email users/ -c email:text_lower --unique
               martlet index create best posts/ -c tags:json,likes:int64 --descending likes
+              martlet index create due todo/ -c due:date --per-folder --where done:bool.eq.false
             """)
 
     @Argument(help: "The name that queries and errors show.") var name: String
@@ -48,6 +52,14 @@ struct CreateIndexCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("The columns that queries sort downwards.", valueName: "list"))
     var descending: [String] = []
 
+    @Option(
+        name: .customLong("where"),
+        help: ArgumentHelp(
+            "Index only the rows that meet it, as in deleted_at:int64.is_null.",
+            valueName: "condition"))
+    var conditions: [String] = []
+
+    @Flag(help: "Index each folder directly below the prefix by itself.") var perFolder = false
     @Flag(help: "Refuse a second row with the same values.") var unique = false
     @Flag(help: "End as soon as the index is declared.") var noWait = false
     @Flag(help: "Print the index as JSON.") var json = false
@@ -64,7 +76,23 @@ struct CreateIndexCommand: AsyncParsableCommand {
     private func definition(of prefix: Bytes) throws -> Bytes {
         try Client.Index.definition(
             prefix: prefix, columns: columns.joined(separator: ","),
-            descending: descending.joined(separator: ","), isUnique: unique)
+            descending: descending.joined(separator: ","), where: conditions.map(Self.condition),
+            isPerFolder: perFolder, isUnique: unique)
+    }
+
+    /// Reads `NAME:TYPE.OP.CONSTANT`. The name may have dots, and the constant anything.
+    private static func condition(_ word: String) throws -> QueryText.Condition {
+        let bytes = Bytes(word.utf8)
+        let type = bytes.drop { $0 != UInt8(ascii: ":") }
+        guard let end = type.firstIndex(of: UInt8(ascii: ".")) else {
+            throw ValidationError(
+                "--where needs NAME:TYPE.OP.CONSTANT, as in status:text.eq.new or "
+                    + "deleted_at:int64.is_null.")
+        }
+        var text = QueryText()
+        text.columns = [.init(name: Bytes(bytes[..<end]), type: "")]
+        do { try text.add(condition: bytes) } catch { throw ValidationError(error.detail) }
+        return text.conditions[0]
     }
 
     func run() async throws {
@@ -76,6 +104,7 @@ struct CreateIndexCommand: AsyncParsableCommand {
         warnOfVariable(in: [prefix])
         if !noWait { response = try await request.wait(while: "building") }
         let index = try AnswerObject(response.body, of: server.origin)
+        if Key(prefix).apparentVariable == nil { index.reportWarning() }
         if let failure = request.failure(of: index, form, next: "repeat the command") {
             throw failure
         }
@@ -99,21 +128,33 @@ struct ListIndexesCommand: AsyncParsableCommand {
         let body = try await server.call("GET", server.target("indexes"), json: output.isJSON).body
         if output.isDocument { return try output.emitDocument(body) }
         var table = TextTable("name", "state", "built", "unique", "prefix", "columns")
-        for index in try AnswerObject(body, of: server.origin).objects("indexes") {
-            let columns = index.objects("columns").map { column in
-                let member = column.text("path") ?? column.text("name") ?? ""
-                let direction = column.flag("descending") == true ? " desc" : ""
-                return "\(member):\(column.text("type") ?? "")\(direction)"
-            }
+        let list = try AnswerObject(body, of: server.origin)
+        for index in list.objects("indexes") {
             let state = index.text("state") ?? ""
             let built = "\(index.builtPercent ?? 100)\(output.isAligned ? " %" : "")"
             table.addPrintable(
                 TextTable.printable(index.text("name") ?? ""), TextTable.printable(state),
                 state == "removing" ? "-" : built, index.flag("unique") == true ? "yes" : "no",
                 TextTable.printable(form.text(index.bytes("prefix") ?? [])),
-                TextTable.printable(columns.joined(separator: ",")))
+                TextTable.printable(Self.contents(of: index)))
         }
         emit(Bytes(table.text(aligned: output.isAligned).utf8))
+        for warning in list.objects("warnings") { warning.reportWarning() }
+    }
+
+    /// The columns, and then the folders and conditions if the index has any.
+    private static func contents(of index: AnswerObject) -> String {
+        func shown(_ column: AnswerObject) -> String {
+            "\(column.text("path") ?? column.text("name") ?? ""):\(column.text("type") ?? "")"
+                + (column.flag("descending") == true ? " desc" : "")
+        }
+        let conditions = index.objects("where").map { condition in
+            let constants = (condition["value"] ?? condition["values"]).map { " " + $0.encoded }
+            return "\(shown(condition)) \(condition.text("op") ?? "")\(constants ?? "")"
+        }
+        return index.objects("columns").map(shown).joined(separator: ",")
+            + (index.flag("per_folder") == true ? " per folder" : "")
+            + (conditions.isEmpty ? "" : " where " + conditions.joined(separator: " and "))
     }
 }
 

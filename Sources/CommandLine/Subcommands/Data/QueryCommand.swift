@@ -21,6 +21,7 @@ struct QueryCommand: AsyncParsableCommand {
             _key and _version. The types are int64, decimal(p,s), decimal, float64, text,
             bool, date, timestamp, timestamp_ntz, bytes and json. NULL is printed as \\N.
             The type text_lower reads A to Z as a to z, in values and in constants.
+            The type timestamp_ns has nine digits after the second, instead of six.
             A name such as address.city is a path. kv columns lists names and types.
 
               martlet kv query users/ -c name:text,age:int64 --where age.ge.18

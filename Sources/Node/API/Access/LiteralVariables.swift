@@ -25,10 +25,15 @@ extension Key {
 extension JSONWriter {
     /// Writes the member `warning`, if one of the prefixes needs it.
     mutating func warnOfVariable(in prefixes: [Key]) {
-        guard let variable = prefixes.compactMap(\.apparentVariable).first else { return }
-        member(
-            "warning",
-            "\(variable) matches only keys with these braces. Only the rights of a token with jwt "
-                + "have variables.")
+        if let warning = prefixes.compactMap(\.variableWarning).first { member("warning", warning) }
+    }
+}
+
+extension Key {
+    var variableWarning: String? {
+        apparentVariable.map {
+            "\($0) matches only keys with these braces. Only the rights of a token with jwt have "
+                + "variables."
+        }
     }
 }

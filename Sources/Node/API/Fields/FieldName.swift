@@ -70,7 +70,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case stateLock, stateLockID
     case transaction, lock, endsWithConnection, reserve, lockMode, keep, mustBeAbsent
     case store, token, event, watches, level, slow, seconds
-    case index, paged, unique
+    case index, paged, unique, perFolder
     case jwt, issuer, audience, audienceClaim, claims, anySubject, keySetURL, keySet, authorities
 
     package var text: String {
@@ -219,6 +219,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .index: "index"
         case .paged: "paged"
         case .unique: "unique"
+        case .perFolder: "per_folder"
         case .jwt: "jwt"
         case .issuer: "issuer"
         case .audience: "audience"

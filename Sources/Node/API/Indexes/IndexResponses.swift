@@ -19,22 +19,48 @@ extension Response {
         }
         let status = verdict == .created ? 201 : 200
         self = .json(status: status, pretty: pretty, requestID: requestID) { json in
-            if change != .list, let index = indexes.first { return json.write(index) }
-            json.beginObject()
-            json.name("indexes")
-            json.beginArray()
-            for index in indexes { json.write(index) }
-            json.endArray()
-            json.endObject()
+            guard change != .list, let index = indexes.first else { return json.write(indexes) }
+            json.write(index, warning: index.fullWarning)
         }
     }
 }
 
+extension DeclaredIndex {
+    fileprivate var fullWarning: String? {
+        let all = [definition.prefix.variableWarning, warning].compactMap { $0 }
+        return all.isEmpty ? nil : all.joined(separator: " ")
+    }
+}
+
 extension JSONWriter {
-    fileprivate mutating func write(_ index: DeclaredIndex) {
+    /// The warnings stand beside the list. History otherwise: (1) the writer of an archive of
+    /// release 0.5.0 takes each unknown member for a part of the definition, (2) a restore sends
+    /// it, (3) the index is refused.
+    fileprivate mutating func write(_ indexes: [DeclaredIndex]) {
+        beginObject()
+        name("indexes")
+        beginArray()
+        for index in indexes { write(index, warning: nil) }
+        endArray()
+        let warnings = indexes.compactMap { index in index.fullWarning.map { (index.name, $0) } }
+        if !warnings.isEmpty {
+            name("warnings")
+            beginArray()
+            for (index, warning) in warnings {
+                beginObject()
+                member("name", index)
+                member("warning", warning)
+                endObject()
+            }
+            endArray()
+        }
+        endObject()
+    }
+
+    fileprivate mutating func write(_ index: DeclaredIndex, warning: String?) {
         beginObject()
         writeMembers(of: index.definition)
-        warnOfVariable(in: [index.definition.prefix])
+        if let warning { member("warning", warning) }
         member("state", index.stage.state)
         switch index.stage {
         case .building, .enforcing, .checking:
@@ -69,14 +95,40 @@ extension JSONWriter {
         beginArray()
         for column in definition.columns.declared {
             beginObject()
-            member("name", column.name)
-            member("type", column.type)
-            if let path = column.path { member("path", path) }
-            if column.isDescending { member("descending", true) }
+            writeMembers(of: column)
             endObject()
         }
         endArray()
+        if !definition.columns.conditions.isEmpty {
+            name("where")
+            beginArray()
+            for condition in definition.columns.conditions { write(condition) }
+            endArray()
+        }
+        if definition.columns.isPerFolder { member("per_folder", true) }
         member("unique", definition.isUnique)
+    }
+
+    private mutating func writeMembers(of column: IndexColumn) {
+        member("name", column.name)
+        member("type", column.type)
+        if let path = column.path { member("path", path) }
+        if column.isDescending { member("descending", true) }
+    }
+
+    private mutating func write(_ condition: IndexCondition) {
+        beginObject()
+        writeMembers(of: condition.column)
+        member("op", condition.operation)
+        if condition.operation == "in" {
+            name("values")
+            beginArray()
+            for constant in condition.constants { string(constant) }
+            endArray()
+        } else if let constant = condition.constants.first {
+            member("value", constant)
+        }
+        endObject()
     }
 }
 

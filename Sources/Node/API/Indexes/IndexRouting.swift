@@ -30,7 +30,7 @@ extension Router {
         throw Problem(
             .invalidArgument,
             "The definition has \(json.bytes.count) bytes as JSON, and may have "
-                + "\(Limits.indexDefinitionBytes). Shorten its prefix, names or paths.",
+                + "\(Limits.indexDefinitionBytes). Shorten its prefix, names, paths or constants.",
             limit: Limits.indexDefinitionBytes, actual: json.bytes.count)
     }
 
@@ -42,7 +42,7 @@ extension Router {
                 .invalidArgument, at: "name",
                 "In a query, index=none asks for a scan. Choose another name.")
         }
-        let allowed = FieldNames(.prefix, .prefixBase64, .columns, .unique)
+        let allowed = FieldNames(.prefix, .prefixBase64, .columns, .conditions, .perFolder, .unique)
         return try readBody(request, allowed: allowed) { (body, fields) throws(Problem) in
             guard let prefix = try fields.bytes(.prefix), prefix.count <= Limits.indexPrefixBytes
             else {
@@ -52,10 +52,13 @@ extension Router {
                         + "\"\" stands for all keys.")
             }
             let columns = try fields.indexColumns(of: body)
+            let conditions = try fields.indexConditions(of: body)
+            let isPerFolder = try fields.flag(.perFolder) == true
             let isUnique = try fields.flag(.unique) == true
             do throws(QueryMistake) {
                 return try IndexDefinition(
-                    name: name, prefix: Key(prefix), columns: columns, isUnique: isUnique)
+                    name: name, prefix: Key(prefix), columns: columns, where: conditions,
+                    isPerFolder: isPerFolder, isUnique: isUnique)
             } catch {
                 throw fields.problem(error)
             }
@@ -66,10 +69,21 @@ extension Router {
 extension Fields {
     fileprivate func indexColumns(of body: JSONValue) throws(Problem) -> [IndexColumn] {
         try objects(.columns, of: body, FieldNames(.name, .type, .path, .descending)) {
-            (each) throws(Problem) in
-            IndexColumn(
-                name: try each.required(.name), type: try each.word(.type),
-                path: try each.bytes(.path), isDescending: try each.flag(.descending) == true)
+            (each) throws(Problem) in try each.indexColumn()
         }
+    }
+
+    fileprivate func indexConditions(of body: JSONValue) throws(Problem) -> [IndexCondition] {
+        let allowed = FieldNames(.name, .type, .path, .operation, .value, .values)
+        return try objects(.conditions, of: body, allowed) { (each) throws(Problem) in
+            let condition = try each.condition(on: .name)
+            return IndexCondition(try each.indexColumn(), condition.operation, condition.constants)
+        }
+    }
+
+    private func indexColumn() throws(Problem) -> IndexColumn {
+        IndexColumn(
+            name: try required(.name), type: try word(.type), path: try bytes(.path),
+            isDescending: try flag(.descending) == true)
     }
 }

@@ -144,10 +144,10 @@ extension Fields {
         }
         let conditionNames = FieldNames(.column, .operation, .value, .values)
         text.conditions = try objects(.conditions, of: body, conditionNames) {
-            (each) throws(Problem) in try each.condition()
+            (each) throws(Problem) in try each.condition(on: .column)
         }
         text.alternatives = try objects(.whereAny, of: body, conditionNames) {
-            (each) throws(Problem) in try each.condition()
+            (each) throws(Problem) in try each.condition(on: .column)
         }
         guard !text.alternatives.isEmpty || !names.contains(.whereAny) else {
             throw mistake(
@@ -185,7 +185,8 @@ extension Fields {
         return elements
     }
 
-    private func condition() throws(Problem) -> QueryText.Condition {
+    /// - Parameter column: the field with the name of its column.
+    func condition(on column: FieldName) throws(Problem) -> QueryText.Condition {
         let operation = try word(.operation)
         let (own, other): (FieldName, FieldName) =
             operation == "in" ? (.values, .value) : (.value, .values)
@@ -196,7 +197,7 @@ extension Fields {
         }
         var constants = try texts(.values)?.map { Bytes($0.utf8) } ?? []
         if let constant = try bytes(.value) { constants = [constant] }
-        return .init(column: try required(.column), operation: operation, constants: constants)
+        return .init(column: try required(column), operation: operation, constants: constants)
     }
 
     func required(_ name: FieldName) throws(Problem) -> Bytes {

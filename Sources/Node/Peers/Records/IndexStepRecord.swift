@@ -74,11 +74,14 @@ enum IndexStepRecord {
                 for index in indexes { index.append(2, to: &bytes) }
             case .sections(let report):
                 let unfinished = report.unfinished.sorted { $0.key < $1.key }
+                let fits = report.fits.sorted { $0.key < $1.key }
                 bytes.appendMessage(3) { bytes in
                     if let rest = report.rest { bytes.appendField(1, range: rest) }
                     bytes.appendField(2, varint: report.revision.rawValue)
                     bytes.appendField(3, packed: unfinished.map(\.key.rawValue))
                     bytes.appendField(4, packed: unfinished.map(\.value))
+                    bytes.appendField(5, packed: fits.map(\.key.rawValue))
+                    for fit in fits { fit.value.append(6, to: &bytes) }
                 }
             }
         }
@@ -104,21 +107,25 @@ enum IndexStepRecord {
         var reader = reader
         var report = SectionReport(revision: .zero)
         var (ids, built) = ([UInt64](), [UInt64]())
+        var (countedIDs, fits) = ([UInt64](), [IndexFit]())
         while let field = try reader.next() {
             switch field.number {
             case 1: report.rest = try reader.range(field)
             case 2: report.revision = try reader.version(field)
             case 3: try reader.numbers(field, into: &ids)
             case 4: try reader.numbers(field, into: &built)
+            case 5: try reader.numbers(field, into: &countedIDs)
+            case 6: fits.append(try IndexFit(reader.message(field)))
             default: try reader.skip(field)
             }
         }
-        guard ids.count == built.count else {
+        guard ids.count == built.count, countedIDs.count == fits.count else {
             throw DecodeError(expected: "the progress of each index", offset: reader.end)
         }
         for (id, permille) in zip(ids, built) {
             report.unfinished[Timestamp(rawValue: id)] = permille
         }
+        for (id, fit) in zip(countedIDs, fits) { report.fits[Timestamp(rawValue: id)] = fit }
         return report
     }
 }

@@ -31,8 +31,9 @@ extension Region {
             var refusal = takeSpace(for: command, record.count, on: &shard)
             // History otherwise: (1) a store returns to an earlier program, (2) it leads a region,
             // and stores rows without entries, (3) queries miss these rows for good.
-            if refusal == nil, shard.catalog.table.revision == .zero {
-                refusal = try prepareStores(for: .indexes, on: &shard)
+            let known = shard.catalog.table.features
+            for feature in table.features where refusal == nil && !known.contains(feature) {
+                refusal = try prepareStores(for: feature, on: &shard)
             }
             if let refusal { return abandon(write, refusal, at: now, on: &shard) }
             proposals.put(IndexTable.key, record)

@@ -42,6 +42,7 @@ package struct IndexRun: Sendable {
         var rest: KeyRange
         var regionCount: UInt64 = 0
         var builtPermille: UInt64 = 0
+        var fit = IndexFit()
         var isFinished = true
     }
 
@@ -147,6 +148,7 @@ package struct IndexRun: Sendable {
             {
                 let built = report.unfinished[job.index.id]
                 round.builtPermille += min(built ?? 1_000, 1_000)
+                if let fit = report.fits[job.index.id] { round.fit.add(fit) }
                 round.isFinished = round.isFinished && built == nil
                 round.rest = report.rest ?? .empty
             } else {
@@ -165,11 +167,12 @@ package struct IndexRun: Sendable {
             guard let found = search.violations else { return !search.hasFailed }
             var next = job.index
             (next.stage, next.violations) = (found.isEmpty ? .ready : .violated, found)
+            if found.isEmpty { next.fit.forgetOddRows() }
             job.work = .record(next)
             return true
         case .record(let index):
             guard !outcome.isRefused else { return false }
-            job.index.builtPercent = index.builtPercent
+            (job.index.builtPercent, job.index.fit) = (index.builtPercent, index.fit)
             job.work = beginning(of: job.index)
             return false
         }
@@ -183,6 +186,10 @@ package struct IndexRun: Sendable {
         if index.stage == .building {
             next.builtPercent = max(
                 index.builtPercent, round.builtPermille / round.regionCount / 10)
+            // A new leader of a region has lost its counts. They alone are not worth a log entry.
+            if round.fit.rowCount >= index.fit.rowCount, round.isFinished || next != index {
+                next.fit = round.fit
+            }
         }
         guard round.isFinished else { return next }
         switch index.stage {

@@ -1,4 +1,4 @@
-/// The probes of one attempt whose parts are all locked: each claim in each region of its index.
+/// The probes of one attempt whose parts are all locked: each claim in each region of its keys.
 ///
 /// Probes with doubts are repeated in rounds. An attempt waits only for younger transactions, and
 /// gives way to older ones, so the oldest of any rivals wins (wait-die). It waits until its
@@ -46,7 +46,9 @@ struct ClaimProbes: Sendable {
         var byteCount = 0
         for var claims in claimed.sorted(by: { $0.index < $1.index }) {
             for claim in exchange(&claims.all, with: []) {
-                if byteCount >= Limits.bytesPerProbe || waiting.last?.claims.index != claims.index {
+                if byteCount >= Limits.bytesPerProbe || waiting.last?.claims.index != claims.index
+                    || waiting.last?.claims.keys != claims.keys
+                {
                     waiting.append(Probe(claims, of: start))
                     byteCount = 0
                 }

@@ -116,7 +116,8 @@ package struct DuplicateSearch: Sendable {
     private mutating func confirm(_ claim: Claim, by read: TransactionOutcome, isOfPrevious: Bool) {
         var hasCells = false
         if case .found(let value)? = read.results.first {
-            hasCells = definition.uniqueCells(of: value.value) == claim.cells
+            // Equal cells have equal folders, so the key of the claim serves for both rows.
+            hasCells = definition.uniqueCells(of: value.value, at: claim.row) == claim.cells
         }
         if isOfPrevious, let other = exchange(&previous, with: claim) {
             if hasCells { found += [other.row, claim.row].filter { !found.contains($0) } }

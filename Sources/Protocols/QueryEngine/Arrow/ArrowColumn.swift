@@ -24,7 +24,7 @@ struct ArrowColumn {
             case .date: .int32
             case .int64, .float64, .timestamp, .localTimestamp: .int64
             case .decimal: .int128
-            case .digits, .text, .lowerText, .bytes, .json: .varying
+            case .digits, .text, .lowerText, .bytes, .json, .nanoTimestamp: .varying
             }
         if layout == .varying { halfWords = [0] }
     }

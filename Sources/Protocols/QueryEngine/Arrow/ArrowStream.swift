@@ -41,6 +41,8 @@ package enum ArrowStream {
         case .float64: (3, .table([.short(2)]))
         case .bytes: (4, .table([]))
         case .text, .lowerText, .digits, .json: (5, .table([]))
+        // The nanoseconds of Arrow reach only from 1677 to 2262, so these times are text.
+        case .nanoTimestamp: (5, .table([]))
         case .bool: (6, .table([]))
         // Decimal: precision, scale, bit width.
         case .decimal(let precision, let scale):

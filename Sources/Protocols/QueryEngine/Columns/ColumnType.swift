@@ -12,10 +12,12 @@ package enum ColumnType: Hashable, Sendable {
     case localTimestamp
     /// Text with A to Z lowered. Indexes store it, and Unicode's tables change between releases.
     case lowerText
+    /// A `timestamp` with nine digits. That one cannot get them, because indexes store its cells.
+    case nanoTimestamp
 
     private static let simple: [ColumnType] = [
         .int64, .digits, .float64, .text, .lowerText, .bool, .date, .timestamp, .localTimestamp,
-        .bytes, .json,
+        .nanoTimestamp, .bytes, .json,
     ]
 
     static let names = (["decimal(p,s)"] + simple.map(\.name)).joined(separator: ", ")
@@ -47,6 +49,7 @@ package enum ColumnType: Hashable, Sendable {
         case .date: "date"
         case .timestamp: "timestamp"
         case .localTimestamp: "timestamp_ntz"
+        case .nanoTimestamp: "timestamp_ns"
         case .bytes: "bytes"
         case .json: "json"
         }
@@ -54,6 +57,12 @@ package enum ColumnType: Hashable, Sendable {
 
     /// Whether values can be compared and grouped. The other two types are text of no useful order.
     var isOrdered: Bool { self != .digits && self != .json }
+
+    /// What to do about a member that does not fit, as a sentence without its full stop.
+    func advice(forJSON json: Bytes) -> String {
+        (self == .timestamp ? TimeCell.advice(forJSON: json) : nil)
+            ?? "Correct the value or the type"
+    }
 
     /// The number of digits after the point; nil for types that are no exact numbers.
     var scale: Int? {
@@ -71,8 +80,8 @@ extension Sequence<UInt8> {
 /// One value of a row. Its column knows its type.
 enum Cell {
     case null
-    /// An integer, a decimal in units of its last digit, 0 or 1 for a `bool`, or the days or
-    /// microseconds since 1970.
+    /// An integer, a decimal in units of its last digit, 0 or 1 for a `bool`, or the days,
+    /// microseconds or nanoseconds since 1970.
     case number(Int128)
     case float(Double)
     /// Valid until the next cell is read.

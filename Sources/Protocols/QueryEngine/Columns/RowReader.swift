@@ -217,7 +217,8 @@ struct RowReader {
                 ? .number(number.floor) : nil
         case .digits: return .bytes(text)
         case .float64: return Double(number: text).map { .float($0) }
-        case .text, .lowerText, .bool, .date, .timestamp, .localTimestamp, .bytes, .json: return nil
+        case .date, .timestamp, .localTimestamp, .nanoTimestamp: return nil
+        case .text, .lowerText, .bool, .bytes, .json: return nil
         }
     }
 
@@ -228,6 +229,7 @@ struct RowReader {
         case .date: TimeCell.days(of: text).map { .number(Int128($0)) }
         case .timestamp: TimeCell.microseconds(of: text).map { .number(Int128($0)) }
         case .localTimestamp: TimeCell.microseconds(ofLocalOrUTC: text).map { .number(Int128($0)) }
+        case .nanoTimestamp: TimeCell.nanoseconds(of: text).map { .number($0) }
         case .bytes: Base64.decode(canonical: text).map { .bytes(scratch.keep($0)) }
         case .float64: Double(notFinite: text).map { .float($0) }
         case .digits: Double(notFinite: text).map { _ in .bytes(text) }

@@ -38,6 +38,7 @@ package struct DeclaredIndex: Hashable, Sendable {
     package var builtPercent: UInt64 = 0
     /// Some of the keys that the last check has found.
     package var violations: [Key] = []
+    package var fit = IndexFit()
 
     package init(_ definition: IndexDefinition) {
         self.definition = definition
@@ -46,6 +47,11 @@ package struct DeclaredIndex: Hashable, Sendable {
 
     package var id: Timestamp { definition.id }
     package var name: String { definition.name }
+
+    /// Says how the rows do not fit the index, once it is built.
+    package var warning: String? {
+        stage == .ready || stage == .violated ? fit.warning(for: definition) : nil
+    }
 
     /// What the regions should do with their sections.
     package var stageOfSections: IndexStage {
@@ -63,6 +69,7 @@ package struct DeclaredIndex: Hashable, Sendable {
             bytes.appendField(3, varint: since.rawValue)
             bytes.appendField(4, varint: builtPercent)
             for key in violations { bytes.appendField(5, bytes: key.bytes) }
+            if fit != IndexFit() { fit.append(6, to: &bytes) }
         }
     }
 
@@ -77,6 +84,7 @@ package struct DeclaredIndex: Hashable, Sendable {
             case 3: since = try reader.version(field)
             case 4: builtPercent = min(100, try reader.varint(field))
             case 5: violations.append(Key(try reader.copied(field)))
+            case 6: fit = try IndexFit(reader.message(field))
             default: try reader.skip(field)
             }
         }

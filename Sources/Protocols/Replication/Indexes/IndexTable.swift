@@ -3,6 +3,7 @@
 /// An index is listed before its first region has a section, and until the last section is gone.
 /// The record stays after the last index, as the proof that all stores have the data format.
 package import Base
+internal import QueryEngine
 package import Storage
 package import Transactions
 
@@ -58,6 +59,13 @@ package struct IndexTable: Hashable, Sendable {
     package subscript(name: String) -> DeclaredIndex? {
         let place = indexes.partitionPoint { $0.name < name }
         return place < indexes.count && indexes[place].name == name ? indexes[place] : nil
+    }
+
+    /// What all stores must have before this table is stored. The one that needs the latest program
+    /// comes first, so that no store raises its format for an index that is then refused.
+    package var features: [StoredFeature] {
+        (indexes.contains { $0.definition.columns.needsRelease8 } ? [.indexScopes] : [])
+            + (revision == .zero ? [] : [.indexes])
     }
 
     /// A unique index in which the blocks of the restore would have claims.

@@ -1,4 +1,7 @@
 /// An index as its user has declared it. Its coding is stored and sent, and is frozen.
+///
+/// Folders and conditions follow the columns only if the index has any. So other definitions keep
+/// their bytes, and an earlier program cannot skip these.
 package import Base
 package import QueryEngine
 package import QuerySyntax
@@ -13,12 +16,12 @@ package struct IndexDefinition: Hashable, Sendable {
 
     package init(
         id: Timestamp = .zero, name: String, prefix: Key, columns: [IndexColumn],
-        isUnique: Bool = false
+        where conditions: [IndexCondition] = [], isPerFolder: Bool = false, isUnique: Bool = false
     ) throws(QueryMistake) {
         self.id = id
         self.name = name
         self.prefix = prefix
-        self.columns = try IndexColumns(columns)
+        self.columns = try IndexColumns(columns, where: conditions, isPerFolder: isPerFolder)
         self.isUnique = isUnique
         if isUnique, let list = self.columns.list {
             throw QueryMistake(
@@ -29,6 +32,34 @@ package struct IndexDefinition: Hashable, Sendable {
     }
 
     package var keys: KeyRange { KeyRange(prefix: prefix) }
+
+    /// The part of a key after the prefix, up to and with the next slash. Keys without one share
+    /// the empty folder.
+    private func folder(of row: Key) -> ArraySlice<UInt8> {
+        let rest = row.bytes.dropFirst(prefix.bytes.count)
+        return rest.firstIndex(of: UInt8(ascii: "/")).map { rest[...$0] } ?? []
+    }
+
+    /// The least range with all rows whose entries are ordered together with those of this one.
+    func scope(of row: Key) -> KeyRange {
+        columns.isPerFolder ? KeyRange(prefix: Key(prefix.bytes + folder(of: row))) : keys
+    }
+
+    /// What the cells of a row begin with, unless it is odd.
+    func folderCell(of row: Key) -> Bytes {
+        columns.isPerFolder ? IndexColumns.folderCell(folder(of: row)) : []
+    }
+
+    /// The cells of a row's entries; nil for an odd value.
+    // Hot path: every write under an index.
+    @inline(__always)
+    func cells(of value: UnsafeRawBufferPointer, at row: Key) -> IndexCells? {
+        let found = columns.cells(of: value)
+        guard columns.isPerFolder, var cells = found else { return found }
+        let folder = folderCell(of: row)
+        cells.keys = cells.keys.map { folder + $0 }
+        return cells
+    }
 
     /// Whether the two differ at most in their ids.
     package func isSame(as other: IndexDefinition) -> Bool {
@@ -44,11 +75,15 @@ package struct IndexDefinition: Hashable, Sendable {
         bytes.appendPrefixed(prefix.bytes)
         bytes.append(flag: isUnique)
         bytes.appendVarint(UInt64(columns.declared.count))
-        for column in columns.declared {
-            bytes.appendPrefixed(column.name)
-            bytes.appendPrefixed(Bytes(column.type.utf8))
-            bytes.append(optional: column.path.map { Key($0) })
-            bytes.append(flag: column.isDescending)
+        for column in columns.declared { bytes.append(column: column) }
+        guard columns.isPerFolder || !columns.conditions.isEmpty else { return bytes }
+        bytes.append(flag: columns.isPerFolder)
+        bytes.appendVarint(UInt64(columns.conditions.count))
+        for condition in columns.conditions {
+            bytes.append(column: condition.column)
+            bytes.appendPrefixed(Bytes(condition.operation.utf8))
+            bytes.appendVarint(UInt64(condition.constants.count))
+            for constant in condition.constants { bytes.appendPrefixed(constant) }
         }
         return bytes
     }
@@ -65,6 +100,8 @@ struct UncheckedDefinition {
     private let prefix: Key
     private let isUnique: Bool
     private var columns: [IndexColumn] = []
+    private var conditions: [IndexCondition] = []
+    private var isPerFolder = false
 
     init(decoding bytes: Bytes) throws(DecodeError) {
         var cursor = ByteCursor(bytes)
@@ -72,12 +109,16 @@ struct UncheckedDefinition {
         name = String(decoding: try cursor.readPrefixed(), as: UTF8.self)
         prefix = Key(try cursor.readPrefixed())
         isUnique = try cursor.readFlag()
+        for _ in 0..<(try cursor.readVarint()) { columns.append(try cursor.readColumn()) }
+        guard cursor.offset < bytes.count else { return }
+        isPerFolder = try cursor.readFlag()
         for _ in 0..<(try cursor.readVarint()) {
-            columns.append(
-                IndexColumn(
-                    name: try cursor.readPrefixed(),
-                    type: String(decoding: try cursor.readPrefixed(), as: UTF8.self),
-                    path: try cursor.readOptionalKey()?.bytes, isDescending: try cursor.readFlag()))
+            var condition = IndexCondition(
+                try cursor.readColumn(), String(decoding: try cursor.readPrefixed(), as: UTF8.self))
+            for _ in 0..<(try cursor.readVarint()) {
+                condition.constants.append(try cursor.readPrefixed())
+            }
+            conditions.append(condition)
         }
         try cursor.expectEnd()
     }
@@ -85,7 +126,8 @@ struct UncheckedDefinition {
     func checked() throws(DecodeError) -> IndexDefinition {
         do throws(QueryMistake) {
             return try IndexDefinition(
-                id: id, name: name, prefix: prefix, columns: columns, isUnique: isUnique)
+                id: id, name: name, prefix: prefix, columns: columns, where: conditions,
+                isPerFolder: isPerFolder, isUnique: isUnique)
         } catch {
             throw DecodeError(expected: "the columns of an index", offset: 0)
         }
@@ -99,6 +141,13 @@ extension Bytes {
         append(flag: key != nil)
         if let key { appendPrefixed(key.bytes) }
     }
+
+    fileprivate mutating func append(column: IndexColumn) {
+        appendPrefixed(column.name)
+        appendPrefixed(Bytes(column.type.utf8))
+        append(optional: column.path.map { Key($0) })
+        append(flag: column.isDescending)
+    }
 }
 
 extension ByteCursor {
@@ -110,5 +159,11 @@ extension ByteCursor {
 
     mutating func readOptionalKey() throws(DecodeError) -> Key? {
         try readFlag() ? Key(readPrefixed()) : nil
+    }
+
+    fileprivate mutating func readColumn() throws(DecodeError) -> IndexColumn {
+        IndexColumn(
+            name: try readPrefixed(), type: String(decoding: try readPrefixed(), as: UTF8.self),
+            path: try readOptionalKey()?.bytes, isDescending: try readFlag())
     }
 }

@@ -109,16 +109,25 @@ package struct IndexSection: Hashable, Sendable {
     }
 
     /// Adds the entries of one version.
-    // Hot path: every write under an index.
     package func addEntries(
         of row: Key, _ value: UnsafeRawBufferPointer, at version: Timestamp,
         to batch: inout WriteBatch
     ) {
-        var all = definition.columns.cells(of: value)?.keys ?? [Self.oddCells]
+        _ = cellsAfterAddingEntries(of: row, value, at: version, to: &batch)
+    }
+
+    /// Returns nil for an odd version.
+    // Hot path: every write under an index.
+    func cellsAfterAddingEntries(
+        of row: Key, _ value: UnsafeRawBufferPointer, at version: Timestamp,
+        to batch: inout WriteBatch
+    ) -> IndexCells? {
+        var found = definition.cells(of: value, at: row)
+        var all = found?.keys ?? [Self.oddCells]
         let frame = prefix.count + VersionedSpace.storedCount(of: row.bytes) + Self.recordCount
         let byteCount = all.reduce(0) { $0 + frame + $1.count }
         if byteCount > Limits.indexEntryBytesPerRow {
-            all = [Self.oddCells]
+            (found, all) = (nil, [Self.oddCells])
         } else if batch.isEmpty {
             batch.reserve(count: all.count, byteCount: byteCount)
         }
@@ -134,6 +143,7 @@ package struct IndexSection: Hashable, Sendable {
                 record.append(0)
             }
         }
+        return found
     }
 
     package func entry(

@@ -18,7 +18,7 @@ struct PendingEntries: Hashable, Sendable {
 
     var byteCount: Int { plain.byteCount + unique.byteCount }
 
-    /// nil if no write has an entry.
+    /// nil if no section has the key of a written value.
     /// - Parameter check: gets the entries so far and the size of the value that is parsed next.
     init?<Failure>(
         of writes: PendingWrites, in sections: IndexSections,
@@ -31,7 +31,7 @@ struct PendingEntries: Hashable, Sendable {
                 value.withUnsafeBytes { add(key, $0, in: sections.all[place]) }
             }
         }
-        guard byteCount > 0 else { return nil }
+        guard byteCount + parsedBytes > 0 else { return nil }
         try check(self, 0)
     }
 

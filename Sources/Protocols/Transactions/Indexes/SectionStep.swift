@@ -11,6 +11,8 @@ package struct SectionStep: Hashable, Sendable {
     package let before: IndexSection
     /// nil once a removed section has no entries any more.
     package var after: IndexSection?
+    /// The rows whose newest version the step has indexed.
+    package var fit = IndexFit()
 
     package var freesSpace: Bool { !before.isBuilding }
 }
@@ -64,6 +66,7 @@ extension IndexSection {
         var meter = ReadMeter()
         var next: Key?
         var damage: DecodeError?
+        var counted = isBuilding && extent != nil ? try begunRow(at: range.start, in: view) : []
         try view.scanOnce(range) { key, record in
             guard meter.weight < limits.visitsPerSectionStep, !meter.isUnwanted,
                 step.batch.byteCount < Limits.indexEntryBytesPerStep
@@ -74,7 +77,7 @@ extension IndexSection {
             meter.pass(key, record, isWanted)
             do throws(DecodeError) {
                 if isBuilding {
-                    try addEntries(ofStored: key, record, to: &step.batch)
+                    try addEntries(ofStored: key, record, counted: &counted, to: &step)
                 } else if try !covers(entry(key, record).row) {
                     step.batch.delete(.raw, Key(Bytes(key)))
                 }
@@ -89,15 +92,36 @@ extension IndexSection {
         return next
     }
 
+    /// The stored prefix of the row at which a step begins, if an earlier step has passed its
+    /// newest version.
+    private func begunRow(at start: Key, in view: any EngineView) throws(StorageError) -> Bytes {
+        let row = Bytes(start.bytes.dropLast(VersionGroup.orderCount))
+        let passed = KeyRange(start: VersionedSpace.key(row, at: .newest).successor, end: start)
+        guard !passed.isEmpty else { return [] }
+        var isBegun = false
+        _ = try view.scan(.raw, passed, reverse: false, tier: .disk) { _, _ in
+            isBegun = true
+            return .stop
+        }
+        return isBegun ? row : []
+    }
+
+    /// - Parameter counted: the stored prefix of the last row whose newest version was passed.
     private func addEntries(
         ofStored key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer,
-        to batch: inout WriteBatch
+        counted: inout Bytes, to step: inout SectionStep
     ) throws(DecodeError) {
-        guard let count = try VersionRecord.decode(record).valueCount else { return }
+        let content = try VersionRecord.decode(record)
+        guard !content.isIntent else { return }
         let parts = try VersionedSpace.parts(of: key)
+        let isNewest = !counted.elementsEqual(parts.prefix)
+        if isNewest { counted.replaceSubrange(counted.indices, with: parts.prefix) }
+        guard let count = content.valueCount else { return }
         var row = Key.least
         try VersionedSpace.decode(parts.prefix, into: &row.bytes)
-        addEntries(of: row, .init(rebasing: record[..<count]), at: parts.version, to: &batch)
+        let value = UnsafeRawBufferPointer(rebasing: record[..<count])
+        let cells = cellsAfterAddingEntries(of: row, value, at: parts.version, to: &step.batch)
+        if isNewest { step.fit.add(cells, of: row, value, in: definition.columns) }
     }
 
     private func measure(in view: any EngineView) throws(StorageError) -> BuildExtent {

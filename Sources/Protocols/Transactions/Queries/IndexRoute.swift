@@ -8,6 +8,8 @@ internal import QuerySyntax
 struct IndexChoice {
     let section: IndexSection
     let plan: IndexPlan
+    /// The first key of the query. An index with folders serves only the folder of this key.
+    let origin: Key
 
     /// Why the section cannot serve these keys; nil if it can. History without the checks of the
     /// keys: (1) a tenant queries its own part of the prefix, (2) the step walks through the
@@ -17,21 +19,29 @@ struct IndexChoice {
     ) -> Obstacle? {
         let keys = section.definition.keys
         guard keys.intersection(request) == request else { return .otherKeys }
-        guard request == keys || plan?.isExact == true else { return .partOfPrefix }
+        let scope = section.definition.scope(of: request.start)
+        if section.definition.columns.isPerFolder {
+            // The keys of the empty folder lie between all others.
+            guard scope != keys, scope.intersection(request) == request else { return .noFolder }
+        }
+        guard request == scope || plan?.isExact == true else { return .partOfPrefix }
         guard let plan else { return .firstColumn }
         return plan.obstacle.map { .ofPlan($0) }
             ?? (isNamed && plan.isDoubtful ? .firstColumn : nil)
     }
 
     fileprivate enum Obstacle {
-        case otherKeys, partOfPrefix, firstColumn
+        case otherKeys, noFolder, partOfPrefix, firstColumn
         case ofPlan(String)
 
         func clause(about index: IndexDefinition) -> String {
             switch self {
             case .otherKeys: "the query has keys outside its prefix"
+            case .noFolder: "it is per_folder, and the keys of the query are not in one folder"
             case .partOfPrefix:
-                "the query has only a part of its prefix, and where does not fix all its columns"
+                "the query has only a part of its "
+                    + (index.columns.isPerFolder ? "folder" : "prefix")
+                    + ", and where does not fix all its columns"
             case .firstColumn: index.columns.obstacleOfFirstColumn
             case .ofPlan(let clause): clause
             }
@@ -42,9 +52,14 @@ struct IndexChoice {
     func entries(of rows: KeyRange, leg: IndexOrder.Leg? = nil, isReverse: Bool = false)
         -> WantedEntries
     {
-        WantedEntries(
-            plan.columns, of: rows, in: section, isReverse: isReverse || leg == .backwards,
-            windowPlace: leg == nil ? nil : plan.order?.place)
+        var (cells, place) = (plan.columns, leg == nil ? nil : plan.order?.place)
+        if section.definition.columns.isPerFolder {
+            cells.insert(CellRanges(only: section.definition.folderCell(of: origin)), at: 0)
+            place = place.map { $0 + 1 }
+        }
+        return WantedEntries(
+            cells, of: rows, in: section, isReverse: isReverse || leg == .backwards,
+            windowPlace: place)
     }
 
     /// Every query evaluates the odd rows, because they may belong to its result, or fail it.
@@ -128,7 +143,7 @@ struct IndexRoute {
             guard let plan = IndexPlan(query, section.definition.columns, alternative: alternative),
                 IndexChoice.obstacle(of: plan, in: section, to: request, isNamed: isNamed) == nil
             else { continue }
-            fitting.append(IndexChoice(section: section, plan: plan))
+            fitting.append(IndexChoice(section: section, plan: plan, origin: request.start))
         }
         fitting.sort {
             $0.plan.rank == $1.plan.rank

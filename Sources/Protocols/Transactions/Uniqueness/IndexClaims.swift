@@ -1,4 +1,5 @@
 /// What a write claims in a unique index: cells without a NULL that its row did not have before.
+/// A row has no cells while it does not meet the conditions of the index.
 ///
 /// A claim commits only in two phases, after its probes (docs/dev/unique-indexes.md). A write that
 /// keeps the cells of its row needs neither, because no other row can have got them meanwhile.
@@ -19,7 +20,7 @@ package struct Claim: Hashable, Sendable {
 package struct IndexClaims: Hashable, Sendable {
     package let index: Timestamp
     package let name: String
-    /// The rows among which the claims must be unique.
+    /// The rows among which the claims must be unique: the prefix, or the folders of the claims.
     package var keys: KeyRange
     package var all: [Claim]
     /// Whether no probe can find these claims, so that their attempt must not commit
@@ -35,9 +36,17 @@ package struct IndexClaims: Hashable, Sendable {
 
 extension IndexDefinition {
     /// The cells that no other row may have; nil with a NULL, and `oddCells` for an odd value.
-    package func uniqueCells(of value: Bytes) -> Bytes? {
-        guard let cells = value.withUnsafeBytes(columns.cells) else { return IndexSection.oddCells }
+    package func uniqueCells(of value: Bytes, at row: Key) -> Bytes? {
+        let found = value.withUnsafeBytes { self.cells(of: $0, at: row) }
+        guard let cells = found else { return IndexSection.oddCells }
         return cells.hasNull ? nil : cells.keys.first
+    }
+
+    /// The keys that may have the claimed cells. The rows of the claims are in one region, so each
+    /// region of this range overlaps one of their folders.
+    fileprivate func keys(of claims: [Claim]) -> KeyRange {
+        guard columns.isPerFolder else { return keys }
+        return claims.reduce(nil) { scope(of: $1.row).hull(with: $0) } ?? keys
     }
 }
 
@@ -64,19 +73,21 @@ extension Evaluation {
         guard writes.entries?.unique.isEmpty == false else { return }
         for section in sections.enforcing {
             let index = section.definition
-            var claims = IndexClaims([], index: index.id, name: index.name, keys: index.keys)
+            var claims: [Claim] = []
             for case (let key, .put(let value, _)) in zip(writes.order, writes.values) {
-                guard section.covers(key), let cells = index.uniqueCells(of: value) else {
-                    continue
-                }
+                // A row may stay odd, so that a wrong definition does not freeze the stored rows.
+                guard section.covers(key), let cells = index.uniqueCells(of: value, at: key),
+                    try !keeps(cells, at: key, in: index)
+                else { continue }
                 guard cells != IndexSection.oddCells else {
                     throw .ruling(.failed(.notIndexable(index: index.name, key: key)))
                 }
-                if try !keeps(cells, at: key, in: index) {
-                    claims.all.append(Claim(cells, by: key))
-                }
+                claims.append(Claim(cells, by: key))
             }
-            if !claims.all.isEmpty { writes.entries?.claims.append(claims) }
+            guard !claims.isEmpty else { continue }
+            writes.entries?.claims.append(
+                IndexClaims(claims, index: index.id, name: index.name, keys: index.keys(of: claims))
+            )
         }
     }
 
@@ -103,7 +114,7 @@ extension Evaluation {
             reader.tier == .disk || previous.value.count <= Limits.indexedBytesInline / writes.count
         else { throw .ruling(.notCached) }
         noteDiscarded(byteCount: previous.value.count, reader.isWanted)
-        guard index.uniqueCells(of: previous.value) == cells else { return false }
+        guard index.uniqueCells(of: previous.value, at: key) == cells else { return false }
         guard let end = previous.expiresAt else { return true }
         // A large transaction claims the cells of values that expire soon. History otherwise: (1)
         // an undo rewrites 100,000 sessions, (2) one expires before each commit timestamp, and

@@ -95,7 +95,8 @@ struct SectionRows {
         let reader = VersionReader(view, at: belowIntents, wall: Timestamp.zero.wall, tier: .disk)
         guard case .found(let found) = try reader.get(entry.row) else { return nil }
         noteDiscarded(byteCount: found.value.count, isWanted)
-        return section.definition.uniqueCells(of: found.value) == entry.cells ? found : nil
+        let cells = section.definition.uniqueCells(of: found.value, at: entry.row)
+        return cells == entry.cells ? found : nil
     }
 
     /// Whether the intent of the row has these cells; nil if it has no intent.

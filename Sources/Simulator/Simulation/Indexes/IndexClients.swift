@@ -63,8 +63,11 @@ struct IndexClients {
         if let place = clients[client].kept.take() {
             return CatalogJob(.remove, ofIndex: place, in: &history)
         }
-        var index = workload.generator.pick(
-            isUnique ? SimIndex.unique + [SimIndex.unique[0]] : SimIndex.plain)
+        var choices = isUnique ? SimIndex.unique + [SimIndex.unique[0]] : SimIndex.plain
+        if workload.shape.hasScopes, workload.generator.chance(4, in: 5) {
+            choices = isUnique ? SimIndex.uniqueWithScopes : SimIndex.plainWithScopes
+        }
+        var index = workload.generator.pick(choices)
         index.name += "\(history.indexes.count)"
         clients[client].kept = history.indexes.count
         var job = CatalogJob(declaring: index, in: &history)

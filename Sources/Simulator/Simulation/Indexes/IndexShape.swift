@@ -12,16 +12,22 @@ struct IndexShape: Sendable {
     var rivalCount = 4
     var hasOddRows = false
     var hasOpenWrites = false
+    /// Whether keys lie in folders, and most indexes have conditions or folders.
+    var hasScopes = false
     /// The longest pause of a writer or a reader.
     var pause = Duration.milliseconds(40)
     /// The longest that an index stays after it is ready.
     var lifetime = Duration.seconds(3)
     var pace = IndexRun.Pace()
 
+    /// The level that all nodes need for these indexes.
+    var level: ProgramLevel { hasScopes ? .release8 : .release7 }
+
     var summary: String {
         guard !roles.isEmpty else { return "" }
         return "\(roles.count) clients of indexes, \(keysPerPrefix) keys per prefix, "
             + "\(mailCount) mails, " + (hasOddRows ? "odd rows, " : "")
+            + (hasScopes ? "conditions and folders, " : "")
     }
 }
 
@@ -56,6 +62,11 @@ extension Shape {
         // crash.
         if open.isFaultless { (splits.outdatedNode, distances.outdatedLevel) = (nil, .release1) }
         indexes.rivalCount = generator.pick([4, 4, 4, 12])
+        indexes.hasScopes = generator.chance(1, in: 2)
+        guard indexes.hasScopes else { return }
+        let inFolders = [Key(utf8: "x/a2"): "x/a/2", Key(utf8: "x/b2"): "x/b/2"]
+        splits.versionedKeys = splits.versionedKeys.map { inFolders[$0].map(Key.init(utf8:)) ?? $0 }
+        if distances.outdatedLevel == .release6 { distances.outdatedLevel = .release7 }
     }
 
     private mutating func drawIndexBorders(from generator: inout SeededGenerator) {

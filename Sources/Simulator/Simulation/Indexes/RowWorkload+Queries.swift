@@ -27,6 +27,16 @@ extension RowWorkload {
         query.conditions = index.columns[..<fixed].map {
             drawCondition(on: $0.column, among: [.eq, .eq, .eq, .isNull])
         }
+        for condition in index.conditions where generator.chance(7, in: 8) {
+            // An equality may meet the condition, or miss it.
+            let isSame = generator.chance(3, in: 4)
+            query.conditions.append(
+                isSame ? condition : drawCondition(on: condition.column, among: [.eq, .among]))
+        }
+        if index.isPerFolder, generator.chance(7, in: 8) {
+            let folder = index.folder(of: generator.pick(Self.prefixes) + "/")
+            query.keys = KeyRange(prefix: Key(utf8: index.prefix + folder))
+        }
         let rest = Array(index.columns[fixed...])
         if let next = rest.first?.column {
             for _ in 0..<generator.pick(0...2) { query.conditions.append(drawCondition(on: next)) }

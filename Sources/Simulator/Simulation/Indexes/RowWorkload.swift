@@ -22,7 +22,8 @@ struct RowWorkload {
     /// A few keys are directly outside of the indexed prefix.
     mutating func drawKey() -> String {
         if generator.chance(1, in: 40) { return generator.pick(["x", "x0"]) }
-        return generator.pick(Self.prefixes) + "\(generator.pick(1...shape.keysPerPrefix))"
+        let slash = shape.hasScopes && generator.chance(3, in: 4) ? "/" : ""
+        return generator.pick(Self.prefixes) + slash + "\(generator.pick(1...shape.keysPerPrefix))"
     }
 
     mutating func drawMail() -> String {

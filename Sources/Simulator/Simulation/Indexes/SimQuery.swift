@@ -13,8 +13,10 @@ struct SimCondition {
     var test: Test
     var constants: [String] = []
 
-    var fields: SimFields {
-        let fields: SimFields = ["column": .text(column.rawValue), "op": .text(test.rawValue)]
+    var fields: SimFields { ["column": .text(column.rawValue)] + comparison }
+
+    var comparison: SimFields {
+        let fields: SimFields = ["op": .text(test.rawValue)]
         guard let first = constants.first else { return fields }
         return fields
             + (test == .among

@@ -126,17 +126,50 @@ struct SimIndex {
         SimIndex(name: "pair", columns: [.down(.mail), .up(.city)], isUnique: true),
         SimIndex(name: "tenant", prefix: "x/b", columns: [.up(.mail)], isUnique: true),
     ]
+    static let plainWithScopes = [
+        SimIndex(name: "open", columns: [.up(.city)], conditions: [positive]),
+        SimIndex(name: "own", columns: [.down(.n)], isPerFolder: true),
+        SimIndex(
+            name: "marked", columns: [.up(.n), .down(.city)],
+            conditions: [
+                SimCondition(column: .tags, test: .contains, constants: ["p"]),
+                SimCondition(column: .city, test: .notNull),
+            ], isPerFolder: true),
+    ]
+    static let uniqueWithScopes = [
+        SimIndex(name: "live", columns: [.up(.mail)], conditions: [positive], isUnique: true),
+        SimIndex(name: "folder", columns: [.up(.mail)], isPerFolder: true, isUnique: true),
+        // Nearly all rows are in the folder `/`, so that every split divides it.
+        SimIndex(
+            name: "both", prefix: "x", columns: [.up(.mail)], conditions: [positive],
+            isPerFolder: true, isUnique: true),
+    ]
+    private static let positive = SimCondition(column: .n, test: .gt, constants: ["0"])
 
     var name: String
     var prefix = "x/"
     var columns: [SimOrder]
+    var conditions: [SimCondition] = []
+    var isPerFolder = false
     var isUnique = false
 
     var keys: KeyRange { KeyRange(prefix: Key(utf8: prefix)) }
 
+    /// Rows can be duplicates only if this is equal.
+    func folder(of key: String) -> String {
+        let rest = key.dropFirst(prefix.count)
+        return isPerFolder ? rest.firstIndex(of: "/").map { String(rest[...$0]) } ?? "" : ""
+    }
+
+    func selects(_ row: SimRow) -> Bool { conditions.allSatisfy { $0.holds(for: row) } }
+
     var body: SimFields {
         let declared = columns.map { $0.column.declared + ["descending": .flag($0.isDescending)] }
-        return ["prefix": .text(prefix), "columns": .objects(declared), "unique": .flag(isUnique)]
+        return [
+            "prefix": .text(prefix), "columns": .objects(declared), "unique": .flag(isUnique),
+            "where": .objects(conditions.map { $0.column.declared + $0.comparison }),
+            "per_folder": .flag(isPerFolder),
+        ]
     }
 
     /// The keys of the rows that are odd, or have the cells of another row.
@@ -146,10 +179,14 @@ struct SimIndex {
         for row in rows {
             let cells = columns.compactMap { row[$0.column] }
             let isLong = cells.contains { $0.text?.utf8.count ?? 0 > Limits.indexCellBytes }
-            if cells.count < columns.count || isLong {
+            if conditions.contains(where: { row[$0.column] == nil }) {
+                odd.append(row.key)
+            } else if !selects(row) {
+                continue
+            } else if cells.count < columns.count || isLong {
                 odd.append(row.key)
             } else if !cells.contains(.null) {
-                holders[cells, default: []].append(row.key)
+                holders[cells + [.text(folder(of: row.key))], default: []].append(row.key)
             }
         }
         return (odd + holders.values.filter { $0.count > 1 }.joined()).sorted()

@@ -25,7 +25,7 @@ extension World {
         }
         // Where stores leave the cluster, the outdated node may be no member.
         if !sections.isEmpty, !shape.hasOperator, shape.placement == nil,
-            let old = nodes.first(where: { $0.level < .release7 })
+            let old = nodes.first(where: { $0.level < sections.level })
         {
             violate(.programLevels, "an index exists, which node \(old.id) would not maintain")
         }
@@ -70,7 +70,7 @@ extension World {
     /// Completes every declaration and removal that was begun, and uses the indexes once more.
     func finishIndexes() {
         guard !indexes.clients.isEmpty else { return }
-        for node in nodes where node.level < .release7 { upgrade(node) }
+        for node in nodes where node.level < shape.indexes.level { upgrade(node) }
         awaitIndexClients()
         let lives = indexes.history.indexes
         for (place, life) in lives.enumerated()

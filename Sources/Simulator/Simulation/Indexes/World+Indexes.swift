@@ -35,7 +35,7 @@ extension World {
         let node = client.node.map { nodes[$0] } ?? indexes.workload.generator.pick(nodes)
         // The client avoids outdated nodes, which unlike a real earlier release would know its
         // requests.
-        guard node.isListening, node.level >= .release7 else {
+        guard node.isListening, node.level >= shape.indexes.level else {
             return schedule(indexClient: number, after: .milliseconds(5))
         }
         indexes.requestCount += 1

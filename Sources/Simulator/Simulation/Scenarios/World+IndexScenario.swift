@@ -49,8 +49,10 @@ extension World {
     }
 
     private func catalogJob(_ words: [String]) -> CatalogJob? {
-        let index = (SimIndex.plain + SimIndex.unique).first { $0.name == words.last }
-        guard let index else { return nil }
+        let all: [[SimIndex]] = [
+            SimIndex.plain, SimIndex.unique, SimIndex.plainWithScopes, SimIndex.uniqueWithScopes,
+        ]
+        guard let index = all.joined().first(where: { $0.name == words.last }) else { return nil }
         let place = indexes.history.indexes.lastIndex { $0.index.name == index.name }
         let isLive = place.map { indexes.history.indexes[$0].removedAfter == nil } ?? false
         let steps: [String: CatalogJob.Step] = [

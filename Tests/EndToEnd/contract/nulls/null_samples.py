@@ -167,7 +167,17 @@ SAMPLES: dict[str, list[Sample]] = {
     "changeLogSettings": bodies({"level": "info", "slow_ms": 50, "ttl_seconds": 60}),
     "estimateSizes": bodies({"space": "kv", "ranges": RANGES}),
     "createIndex": bodies(
-        {"prefix": "i/", "columns": [COLUMNS[1] | {"descending": True}], "unique": True}, name="i"
+        {"prefix": "i/", "columns": [COLUMNS[1] | {"descending": True}], "unique": True},
+        {
+            "prefix": "i/",
+            "columns": COLUMNS[:1],
+            "where": [
+                COLUMNS[1] | {"type": "text", "op": "eq", "value": "1"},
+                COLUMNS[0] | {"op": "in", "values": ["1"]},
+            ],
+            "per_folder": True,
+        },
+        name="i",
     ),
     "putQuota": bodies({"space": "kv", "prefix": "q/", "bytes": 1 << 30}, name="shop"),
     "splitRegion": [Sample(KEY | {"space": "kv"}, {"region_id": "99"}, "region_not_found")],

@@ -9,7 +9,8 @@ import Testing
 import Transactions
 
 final class UniqueRegions {
-    static let border = Key(utf8: "m")
+    /// It lies within the folder `m/`.
+    static let border = Key(utf8: "m/5")
 
     let engine = MemoryEngine()
     let index: IndexDefinition
@@ -27,10 +28,14 @@ final class UniqueRegions {
     /// the first.
     var map = RegionMap()
 
-    init(stage: IndexStage = .enforced) throws {
+    init(
+        stage: IndexStage = .enforced, where conditions: [IndexCondition] = [],
+        isPerFolder: Bool = false
+    ) throws {
         index = try IndexDefinition(
             id: Timestamp(rawValue: 1), name: "mail", prefix: .least,
-            columns: [IndexColumn(name: Bytes("mail".utf8), type: "text")], isUnique: true)
+            columns: [IndexColumn(name: Bytes("mail".utf8), type: "text")], where: conditions,
+            isPerFolder: isPerFolder, isUnique: true)
         try set(stage)
     }
 

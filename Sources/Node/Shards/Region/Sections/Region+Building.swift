@@ -51,6 +51,7 @@ extension Region {
             return endSectionStep(hasFailed: true, at: now, on: &shard)
         }
         leadership?.builder.noteProposed(in: entry)
+        leadership?.builder.count(step, in: next)
     }
 
     fileprivate mutating func endSectionStep(

@@ -88,9 +88,10 @@ extension Region {
         }
         let next = sections(after: order)
         let rest = range.keys.versioned.end.map { order.keys.intersection(KeyRange(start: $0)) }
-        let report = SectionReport(
+        var report = SectionReport(
             rest: rest?.isEmpty == false ? rest : nil, revision: next.revision,
             unfinished: next.unfinished)
+        report.fits = leadership?.builder.fits ?? [:]
         // The report must not tell of an entry that may still be lost.
         if next == sections, leadership?.entryOfSections ?? 0 <= proposals.settledThrough {
             return answerUnchanged(write, .index(.sections(report)), at: now, on: &shard)

@@ -19,6 +19,8 @@ package struct SectionBuilder: Sendable {
     package private(set) var phase = Phase.idle
     /// When `wake` has to be called.
     package private(set) var deadline: Instant?
+    /// What the builds of this leader have counted, by the id of the index.
+    package private(set) var fits: [Timestamp: IndexFit] = [:]
     private let pause: Duration
     private var stepCount = 0
     /// Until this time only sweeps run, because they free space.
@@ -30,6 +32,17 @@ package struct SectionBuilder: Sendable {
     /// Called with the sections of a new leader, and after each change.
     package mutating func note(_ sections: IndexSections, at now: Instant) {
         if phase == .idle, sections.all.contains(where: \.hasWork) { deadline = deadline ?? now }
+        let ids = Set(sections.all.map(\.definition.id))
+        fits = fits.filter { ids.contains($0.key) }
+    }
+
+    /// Adds the rows of a step that has led to these sections. The upper half that is built for a
+    /// split has them a second time.
+    package mutating func count(_ step: SectionStep, in sections: IndexSections) {
+        let id = step.before.definition.id
+        guard !step.freesSpace, sections.all.first(where: { $0.definition.id == id }) == step.after
+        else { return }
+        fits[id, default: IndexFit()].add(step.fit)
     }
 
     package mutating func wake(_ sections: IndexSections, at now: Instant) {

@@ -62,6 +62,7 @@ extension Region {
         }
         var reported = decision.outcome
         rules.injectBug(in: &reported, of: step)
+        injectBug(inClaimsOf: &reported, on: shard)
         let outcome = Outcome.commitStep(reported)
         // A rollback is in the log before a resolver hears of it.
         guard !decision.batch.isEmpty, rules.logsDecision(of: step) else {

@@ -1,6 +1,7 @@
 /// In the log of a region, an index never returns to an earlier stage or from its removal, and a
 /// split leaves both regions with complete sections for those that were complete.
 internal import Base
+internal import QueryEngine
 internal import Replication
 internal import Storage
 internal import Transactions
@@ -17,6 +18,12 @@ struct SectionChanges {
     private(set) var counts: [String: Int] = [:]
 
     var isEmpty: Bool { current.isEmpty }
+
+    /// The level of the first program that can maintain all sections.
+    var level: ProgramLevel {
+        let all = current.values.lazy.flatMap(\.all)
+        return all.contains { $0.definition.columns.needsRelease8 } ? .release8 : .release7
+    }
 
     /// Whether the entries of the region are to be compared with its versions now.
     mutating func takeTurn(of group: GroupID, at now: Instant) -> Bool {

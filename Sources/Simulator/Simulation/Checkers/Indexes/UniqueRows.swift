@@ -44,20 +44,41 @@ struct UniqueRows {
         guard let index = history.indexes.last(where: { $0.index.name == name })?.index,
             index.isUnique
         else { return "a duplicate names \(name), which is no unique index" }
-        let mails = write.changes.filter { $0.key.hasPrefix(index.prefix) }
-            .compactMap { $0.mail.map { SimCell.text($0.lowercased()) } }
         let replaced = write.changes.filter {
             $0.kind == .put || $0.kind == .delete || $0.mail != nil
         }
         let present = rows.spans.filter {
             $0.versions.overlaps(write.versions) && index.keys.contains($0.key)
         }
-        let isHeld = present.contains { span in
-            mails.contains(span.row[.mail] ?? .null)
-                && !replaced.contains { $0.key == span.row.key }
+        let holders = present.map(\.row).filter { row in
+            index.selects(row) && !replaced.contains { $0.key == row.key }
         }
-        guard !isHeld, Set(mails).count == mails.count, !write.changes.isEmpty else { return nil }
+        let claims = write.changes.flatMap { Self.claims(of: $0, in: index, over: present) }
+        let all = claims + holders.map { ($0.key, $0[.mail] ?? .null) }
+        let isHeld = claims.contains { key, mail in
+            all.contains {
+                $0.key != key && $0.mail == mail
+                    && index.folder(of: $0.key) == index.folder(of: key)
+            }
+        }
+        guard !isHeld, !write.changes.isEmpty else { return nil }
         return "\(name) has refused \(write.shown), whose values were free in \(write.versions)"
+    }
+
+    /// The values that a change may claim. A patch can make a row meet the conditions of the index,
+    /// and then claims the `mail` that it had.
+    private static func claims(
+        of change: RowChange, in index: SimIndex, over rows: [RowReplay.Span]
+    )
+        -> [(key: String, mail: SimCell)]
+    {
+        guard change.key.hasPrefix(index.prefix), let value = change.value else { return [] }
+        let written = SimRow(Key(utf8: change.key), version: 0, Bytes(value.written.utf8))
+        var sources = change.kind == .merge || index.selects(written) ? [written] : []
+        if change.kind == .merge, change.mail == nil, !index.conditions.isEmpty {
+            sources = rows.map(\.row).filter { $0.key == change.key }
+        }
+        return sources.compactMap { $0[.mail] }.filter { $0 != .null }.map { (change.key, $0) }
     }
 
     private func wrongOutcomes() -> [Violation] {
