@@ -89,43 +89,27 @@ package struct IndexDefinition: Hashable, Sendable {
     }
 
     package init(decoding bytes: Bytes) throws(DecodeError) {
-        self = try UncheckedDefinition(decoding: bytes).checked()
-    }
-}
-
-/// A decoded definition. Checking its columns takes most of the time, so a query may skip that.
-struct UncheckedDefinition {
-    private let id: Timestamp
-    private let name: String
-    private let prefix: Key
-    private let isUnique: Bool
-    private var columns: [IndexColumn] = []
-    private var conditions: [IndexCondition] = []
-    private var isPerFolder = false
-
-    init(decoding bytes: Bytes) throws(DecodeError) {
         var cursor = ByteCursor(bytes)
-        id = Timestamp(rawValue: try cursor.readUInt64())
-        name = String(decoding: try cursor.readPrefixed(), as: UTF8.self)
-        prefix = Key(try cursor.readPrefixed())
-        isUnique = try cursor.readFlag()
+        let id = Timestamp(rawValue: try cursor.readUInt64())
+        let name = String(decoding: try cursor.readPrefixed(), as: UTF8.self)
+        let (prefix, isUnique) = (Key(try cursor.readPrefixed()), try cursor.readFlag())
+        var (columns, conditions, isPerFolder) = ([IndexColumn](), [IndexCondition](), false)
         for _ in 0..<(try cursor.readVarint()) { columns.append(try cursor.readColumn()) }
-        guard cursor.offset < bytes.count else { return }
-        isPerFolder = try cursor.readFlag()
-        for _ in 0..<(try cursor.readVarint()) {
-            var condition = IndexCondition(
-                try cursor.readColumn(), String(decoding: try cursor.readPrefixed(), as: UTF8.self))
+        if !cursor.isAtEnd {
+            isPerFolder = try cursor.readFlag()
             for _ in 0..<(try cursor.readVarint()) {
-                condition.constants.append(try cursor.readPrefixed())
+                let column = try cursor.readColumn()
+                var condition = IndexCondition(
+                    column, String(decoding: try cursor.readPrefixed(), as: UTF8.self))
+                for _ in 0..<(try cursor.readVarint()) {
+                    condition.constants.append(try cursor.readPrefixed())
+                }
+                conditions.append(condition)
             }
-            conditions.append(condition)
         }
         try cursor.expectEnd()
-    }
-
-    func checked() throws(DecodeError) -> IndexDefinition {
         do throws(QueryMistake) {
-            return try IndexDefinition(
+            try self.init(
                 id: id, name: name, prefix: prefix, columns: columns, where: conditions,
                 isPerFolder: isPerFolder, isUnique: isUnique)
         } catch {

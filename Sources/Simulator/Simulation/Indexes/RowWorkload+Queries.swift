@@ -25,7 +25,7 @@ extension RowWorkload {
         let least = index.columns.firstIndex { $0.column == .tags }.map { $0 + 1 } ?? 0
         let fixed = generator.pick(least...index.columns.count)
         query.conditions = index.columns[..<fixed].map {
-            drawCondition(on: $0.column, among: [.eq, .eq, .eq, .isNull])
+            drawCondition(on: $0.column, among: [.eq, .eq, .eq, .eq, .isNull, .among])
         }
         for condition in index.conditions where generator.chance(7, in: 8) {
             // An equality may meet the condition, or miss it.
@@ -42,7 +42,11 @@ extension RowWorkload {
             for _ in 0..<generator.pick(0...2) { query.conditions.append(drawCondition(on: next)) }
         }
         switch generator.pick(1...10) {
-        case 1...4: query.order = rest
+        case 1, 2: query.order = rest
+        case 3, 4:
+            query.order = rest.prefix(generator.pick(1...2)).map {
+                SimOrder(column: $0.column, isDescending: generator.chance(1, in: 2))
+            }
         case 5, 6:
             let column = generator.pick([SimColumn.key, .key, .n, .city, .mail])
             let last = SimOrder(column: column, isDescending: generator.chance(1, in: 2))
@@ -67,6 +71,9 @@ extension RowWorkload {
             query.conditions.insert(drawCondition(on: generator.pick(SimColumn.allCases)), at: 0)
         case 8: query.alternatives = [drawCondition(on: .n), drawCondition(on: .key)]
         case 9 where query.conditions.first?.column == .mail: query.conditions[0].column = .exact
+        case 10, 11:
+            guard let last = query.conditions.popLast() else { break }
+            query.alternatives = [last, drawCondition(on: last.column)]
         default: break
         }
     }
