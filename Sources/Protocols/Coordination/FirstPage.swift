@@ -45,11 +45,19 @@ struct FirstPage: StepJoiner {
     }
 
     mutating func add(_ step: QueryResult, of piece: KeyRange) -> [KeyRange] {
-        early[piece.start] = (step, piece.end)
-        while !isComplete, let (step, end) = early.removeValue(forKey: rest.start) {
-            if fits(step) { append(step, endingAt: end) } else { isComplete = true }
+        if piece.start != rest.start {
+            early[piece.start] = (step, piece.end)
+        } else {
+            take(step, endingAt: piece.end)
+        }
+        while !isComplete, !early.isEmpty, let (step, end) = early.removeValue(forKey: rest.start) {
+            take(step, endingAt: end)
         }
         return []
+    }
+
+    private mutating func take(_ step: QueryResult, endingAt end: Key?) {
+        if fits(step) { append(step, endingAt: end) } else { isComplete = true }
     }
 
     /// A page of Arrow has one record batch. A failure after some rows belongs to the next page.

@@ -25,6 +25,8 @@ struct BestRows {
 
     /// The bytes of a text that its head has. The head of NULL is above them all.
     private static let headBytes = 15
+    /// The rows of a usual page.
+    private static let reservedRows = 100
     /// Unused memory that a slot may keep after a larger row.
     private static let spareBytes = 4 << 10
 
@@ -44,7 +46,10 @@ struct BestRows {
     private let after: Bytes?
     /// The rows that have ever entered the heap, unless their first sorting column is NULL.
     private(set) var enteredCount = 0
+    /// While the rows have come from best to worst, it has them in that order and is no heap yet.
     private var heap: [Candidate] = []
+    private var isInOrder = true
+    private var worst: Candidate { heap[isInOrder ? heap.count - 1 : 0] }
     /// One for each candidate, and a free one for the current row.
     private var slots = [Slot()]
     private var free = 0
@@ -53,7 +58,7 @@ struct BestRows {
 
     init(_ query: Query, as format: RowFormat, limit: Int, isReverse: Bool) {
         (order, selection) = (query.order, query.selection)
-        writer = RowWriter(query.outputs, as: .lines)
+        writer = RowWriter(query.outputs, as: .elements)
         self.format = format
         self.limit = limit
         (keyStep, after) = (isReverse ? -1 : 1, query.scope.after)
@@ -63,12 +68,14 @@ struct BestRows {
     /// Must precede the rows.
     mutating func expectOrder(limit: Int) {
         (self.limit, earlyBytes) = (min(limit, self.limit), Limits.groupBytesPerQuery)
+        heap.reserveCapacity(min(limit, Self.reservedRows))
+        slots.reserveCapacity(min(limit, Self.reservedRows) + 1)
     }
 
     /// The `SortedRow.order` that a further row has to precede; nil while there is room.
     var cutoff: Bytes? {
-        guard heap.count == limit, let worst = heap.first?.slot else { return nil }
-        return Bytes(slots[worst].content.bytes[..<slots[worst].key.upperBound])
+        guard heap.count == limit, !heap.isEmpty else { return nil }
+        return Bytes(slots[worst.slot].content.bytes[..<slots[worst.slot].key.upperBound])
     }
 
     // Hot path: every row that passes the conditions.
@@ -76,11 +83,15 @@ struct BestRows {
         let first = try row.cell(order[0].column)
         keyCount? += keyStep
         let head = head(of: first)
-        guard heap.count < limit || head <= heap[0].head else { return }
+        guard heap.count < limit || head <= worst.head else { return }
         try Self.fill(&slots[free], with: row, first: first, by: order)
         if let after, compareBytes(slots[free].content.bytes, after) <= 0 { return }
         let candidate = Candidate(head: head, slot: free)
-        guard heap.count < limit || precedes(candidate, heap[0]) else { return }
+        guard heap.count < limit || precedes(candidate, worst) else { return }
+        if isInOrder, !heap.isEmpty, precedes(candidate, worst) {
+            heap.reverse()
+            isInOrder = false
+        }
         if head != .max { enteredCount += 1 }
         if earlyBytes <= 0 || !convertEarly(row) { slots[free].content.bytes += row.value }
         orderBytes += slots[free].key.upperBound
@@ -170,7 +181,9 @@ struct BestRows {
     private mutating func insert(_ candidate: Candidate) {
         var place = heap.count
         heap.append(candidate)
-        while place > 0, case let parent = (place - 1) / 2, precedes(heap[parent], candidate) {
+        while !isInOrder, place > 0, case let parent = (place - 1) / 2,
+            precedes(heap[parent], candidate)
+        {
             heap.swapAt(place, parent)
             place = parent
         }
@@ -193,7 +206,7 @@ struct BestRows {
         var rows: [SortedRow] = []
         rows.reserveCapacity(heap.count)
         var room = Limits.groupBytesPerQuery
-        for candidate in heap.sorted(by: precedes) {
+        for candidate in isInOrder ? heap : heap.sorted(by: precedes) {
             let slot = slots[candidate.slot]
             var row = SortedRow(order: slot.content.bytes, content: slot.output ?? [])
             if slot.output == nil {

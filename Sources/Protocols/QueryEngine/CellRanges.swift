@@ -24,7 +24,8 @@ package struct CellRanges: Sendable {
     package init(last range: KeyRange) { ranges = range.isEmpty ? [] : [range] }
 
     /// Whether at most one cell is allowed.
-    var isFixed: Bool { isListed && ranges.count <= 1 }
+    package var isFixed: Bool { isListed && ranges.count <= 1 }
+    package var allowsAll: Bool { ranges == Self.everyCell }
 
     /// The size of the cell with which these bytes begin. It must lie in the range at `index`.
     package func count(ofFirst bytes: UnsafeRawBufferPointer, in index: Int) -> Int {

@@ -110,28 +110,31 @@ struct CheckedQuery: Sendable {
     }
 
     private func checkSizes() throws(QueryMistake) {
-        let all = text.conditions + text.alternatives
-        let part: QueryMistake.Part = text.alternatives.isEmpty ? .conditions : .alternatives
-        let constants = all.lazy.flatMap(\.constants)
-        let sizes: [(part: QueryMistake.Part, count: Int, limit: Int, unit: String)] = [
-            (.columns, text.columns.count, Limits.columnsPerQuery, "columns"),
-            (.select, text.selection?.count ?? 0, Limits.columnsPerQuery, "columns"),
-            (part, all.count, Limits.conditionsPerQuery, "conditions"),
-            (part, constants.count, Limits.constantsPerQuery, "constants"),
-            (
-                part, constants.reduce(0) { $0 + $1.count }, Limits.constantBytesPerQuery,
-                "bytes of constants"
-            ),
-            (.groupColumns, text.groupColumns.count, Limits.groupColumnsPerQuery, "columns"),
-            (.order, text.order.count, Limits.sortColumnsPerQuery, "columns"),
-            (.aggregates, text.aggregates.count, Limits.aggregatesPerQuery, "aggregates"),
-        ]
-        for size in sizes where size.count > size.limit {
+        func require(
+            _ count: Int, _ unit: StaticString, in part: QueryMistake.Part, upTo limit: Int
+        ) throws(QueryMistake) {
+            guard count > limit else { return }
             throw QueryMistake(
-                size.part, nil,
-                "Has at most \(size.limit) \(size.unit); this one has \(size.count). Divide the "
-                    + "query, and give all parts the same version in at.")
+                part, nil,
+                "Has at most \(limit) \(unit); this one has \(count). Divide the query, and give "
+                    + "all parts the same version in at.")
         }
+        let all = text.alternatives.isEmpty ? text.conditions : text.conditions + text.alternatives
+        let part: QueryMistake.Part = text.alternatives.isEmpty ? .conditions : .alternatives
+        let constantCount = all.reduce(0) { $0 + $1.constants.count }
+        let byteCount = all.reduce(0) { $1.constants.reduce($0) { $0 + $1.count } }
+        try require(text.columns.count, "columns", in: .columns, upTo: Limits.columnsPerQuery)
+        try require(
+            text.selection?.count ?? 0, "columns", in: .select, upTo: Limits.columnsPerQuery)
+        try require(all.count, "conditions", in: part, upTo: Limits.conditionsPerQuery)
+        try require(constantCount, "constants", in: part, upTo: Limits.constantsPerQuery)
+        try require(byteCount, "bytes of constants", in: part, upTo: Limits.constantBytesPerQuery)
+        try require(
+            text.groupColumns.count, "columns", in: .groupColumns, upTo: Limits.groupColumnsPerQuery
+        )
+        try require(text.order.count, "columns", in: .order, upTo: Limits.sortColumnsPerQuery)
+        try require(
+            text.aggregates.count, "aggregates", in: .aggregates, upTo: Limits.aggregatesPerQuery)
     }
 
     private static func check(

@@ -40,7 +40,7 @@ final class Condition: Sendable {
         guard operation == .among || text.constants.count == 1 else {
             throw mistake("\(operation.rawValue) needs one constant. For NULL use is_null.")
         }
-        let described = "\(column.name.cited) is \(column.type.name)"
+        var described: String { "\(column.name.cited) is \(column.type.name)" }
         if operation == .contains {
             (numbers, texts) = ([], [])
             containment = Containment(of: text.constants[0], in: column.type)

@@ -5,7 +5,8 @@ package import Base
 internal import JSONBytes
 internal import QuerySyntax
 
-package struct IndexPlan {
+/// It is a class, because it is copied with each of its routes.
+package final class IndexPlan {
     package private(set) var columns: [CellRanges] = []
     package private(set) var order: IndexOrder?
     /// The leading columns whose cells are listed. A walk seeks by them and by the next column,
@@ -24,6 +25,7 @@ package struct IndexPlan {
     /// Returns nil if the query neither restricts nor sorts a column of the index.
     /// - Parameter alternative: the place of a condition of `where_any` that is taken as true.
     package init?(_ query: Query, _ index: IndexColumns, alternative: Int? = nil) {
+        guard query.mentionsColumn(of: index) else { return nil }
         (self.query, self.index) = (query, index)
         let conditions =
             alternative.map { query.conditions + [query.alternatives[$0]] } ?? query.conditions
@@ -130,10 +132,18 @@ extension Query {
         return list?.texts.map { Key($0) }
     }
 
+    /// False only if it has no plan for the index. That is far cheaper to find out than a plan.
+    fileprivate func mentionsColumn(of index: IndexColumns) -> Bool {
+        (0..<index.query.columns.count).contains { place in
+            usedMembers.contains { reads($0, as: place, of: index) }
+        }
+    }
+
     /// Whether a column has the member and the type of one of an index.
     func reads(_ column: Int, as place: Int, of index: IndexColumns) -> Bool {
+        guard columns[column].type == index.query.columns[place].type else { return false }
         let (own, other) = (columns[column], index.query.columns[place])
-        return own.source == .member && own.type == other.type
+        return own.source == .member && other.source == .member
             && Key(own.path ?? own.name) == Key(other.path ?? other.name)
             && own.isNested == other.isNested && !text.columns[column].mayTrim
     }

@@ -40,7 +40,16 @@ package struct Query: Hashable, Sendable {
         package let name: Bytes
         package let type: ColumnType
         /// Whether JSON has the number as a string, because JavaScript would round a version.
-        var isQuoted = false
+        let isQuoted: Bool
+        /// What precedes its value in JSON, such as `"name":`.
+        let label: Bytes
+
+        init(name: Bytes, type: ColumnType, isQuoted: Bool) {
+            var label = Bytes(capacity: name.count + 3)
+            name.withUnsafeBytes { JSONStrings.append($0, to: &label) }
+            label.append(UInt8(ascii: ":"))
+            (self.name, self.type, self.isQuoted, self.label) = (name, type, isQuoted, label)
+        }
     }
 
     private final class Compiled: Sendable {

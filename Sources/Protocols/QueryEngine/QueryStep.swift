@@ -42,6 +42,13 @@ package struct QueryStep: Hashable, Sendable {
         }
     }
 
+    /// Whether the result of this step is the client's page, if one region has all its keys.
+    package var isWholePage: Bool {
+        guard !isEmpty, case .evaluate(let query, _, _) = work else { return false }
+        return !query.isSorted && !query.isGrouped && query.scope.origin != nil
+            && query.keyBounds == .all && query.listedKeys == nil
+    }
+
     /// Whether it is worth a try on an event loop, where it gets `Limits.looksOfInlineQuery`.
     package var mayBeSmall: Bool {
         guard case .evaluate(let query, _, let limit) = work, query.mayUseIndex,

@@ -25,10 +25,7 @@ package struct RowPage: Hashable, Sendable {
 
 struct RowWriter {
     private let format: RowFormat
-    private let types: [ColumnType]
-    private let isQuoted: [Bool]
-    /// What precedes each value in JSON, such as `,"name":`.
-    private var labels: [Bytes] = []
+    private let outputs: [Query.Output]
     private var json = Bytes()
     private var columns: [ArrowColumn] = []
     private var columnBytes = 0
@@ -36,70 +33,70 @@ struct RowWriter {
 
     init(_ outputs: [Query.Output], as format: RowFormat) {
         self.format = format
-        types = outputs.map(\.type)
-        isQuoted = outputs.map(\.isQuoted)
-        guard format != .arrow else {
-            columns = types.map(ArrowColumn.init)
-            return
-        }
-        for output in outputs {
-            var label = [UInt8(ascii: labels.isEmpty ? "{" : ",")]
-            output.name.withUnsafeBytes { JSONStrings.append($0, to: &label) }
-            labels.append(label + [UInt8(ascii: ":")])
-        }
+        self.outputs = outputs
+        if format == .arrow { columns = outputs.map { ArrowColumn($0.type) } }
     }
 
     var byteCount: Int { json.count + columnBytes }
 
     var page: RowPage {
         guard rowCount > 0 else { return RowPage() }
-        let bytes =
-            switch format {
-            case .elements: Bytes(json.dropLast())
-            case .lines: json
-            case .arrow: ArrowStream.batch(of: columns, rowCount: rowCount)
-            }
+        let bytes = format == .arrow ? ArrowStream.batch(of: columns, rowCount: rowCount) : json
         return RowPage(rowCount: rowCount, bytes: bytes)
+    }
+
+    mutating func reserve(byteCount: Int) { json.reserveCapacity(byteCount) }
+
+    private mutating func beginRow() {
+        if format == .elements, rowCount > 0 { json.append(UInt8(ascii: ",")) }
     }
 
     /// Takes the cells of a row in their order.
     // Hot path: once per row and selected column.
     mutating func append(_ cell: Cell, at index: Int) {
-        if format == .arrow, case .nanoTimestamp = types[index], case .number(let time) = cell {
+        if format == .arrow, case .nanoTimestamp = outputs[index].type,
+            case .number(let time) = cell
+        {
             TimeCell.text(ofNanoseconds: time).withUnsafeBytes { append(.bytes($0), at: index) }
         } else if format == .arrow {
             columnBytes += columns[index].append(cell, row: rowCount)
         } else {
-            json.append(contentsOf: labels[index])
-            if isQuoted[index], case .number(let number) = cell {
+            if index == 0 { beginRow() }
+            json.append(UInt8(ascii: index == 0 ? "{" : ","))
+            json.append(contentsOf: outputs[index].label)
+            if outputs[index].isQuoted, case .number(let number) = cell {
                 return quoted { ExactNumber.append(number, scale: 0, to: &$0) }
             }
-            write(cell, as: types[index])
+            write(cell, as: outputs[index].type)
         }
     }
 
     /// Takes a whole row that another writer of JSON has written.
     mutating func append(object: Bytes) {
+        beginRow()
         rowCount += 1
         json += object
-        json.append(UInt8(ascii: format == .lines ? "\n" : ","))
+        if format == .lines { json.append(UInt8(ascii: "\n")) }
     }
 
     mutating func endRow() {
+        if format != .arrow {
+            if outputs.isEmpty {
+                beginRow()
+                json.append(UInt8(ascii: "{"))
+            }
+            json.append(UInt8(ascii: "}"))
+            if format == .lines { json.append(UInt8(ascii: "\n")) }
+        }
         rowCount += 1
-        guard format != .arrow else { return }
-        if labels.isEmpty { json.append(UInt8(ascii: "{")) }
-        json.append(UInt8(ascii: "}"))
-        json.append(UInt8(ascii: format == .lines ? "\n" : ","))
     }
 
-    /// Ends the only row of JSON and removes it, so that the next one reuses its memory.
+    /// Ends the only row of `elements`, and removes it. The next one begins with room for as much.
     mutating func takeObject() -> Bytes {
         endRow()
-        let object = Bytes(json.dropLast())
-        json.removeAll(keepingCapacity: true)
         rowCount = 0
-        return object
+        let next = Bytes(capacity: json.count + json.count / 8)
+        return exchange(&json, with: next)
     }
 
     /// Writes a value in a form that a column of its type accepts.

@@ -74,7 +74,8 @@ package struct SortedRows: Sendable {
             let isOwn = compareBytes(row.order, other.order) < 0
             merged.append(isOwn ? own.removeFirst() : others.removeFirst())
         }
-        all = merged + (own.isEmpty ? others : own).prefix(limit - merged.count)
+        let rest = (own.isEmpty ? others : own).prefix(limit - merged.count)
+        all = merged.isEmpty ? Array(rest) : merged + rest
         guard all.reduce(0, { $0 + $1.byteCount }) <= Limits.groupBytesPerQuery else {
             throw .sortedRowsTooLarge
         }
@@ -87,6 +88,9 @@ package struct SortedRows: Sendable {
 
     package func rows(as format: RowFormat) -> RowPage {
         var writer = RowWriter(outputs, as: format)
+        if format != .arrow {
+            writer.reserve(byteCount: all.reduce(0) { $0 + $1.content.count + 1 })
+        }
         for row in all {
             guard format == .arrow else {
                 writer.append(object: row.content)

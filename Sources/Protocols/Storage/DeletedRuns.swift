@@ -163,16 +163,20 @@ package struct DeletedRuns: Sendable {
         var index = pieces.partitionPoint { reverse ? $0.run.end < border : $0.run.end <= border }
         useCount += 1
         while pieces.indices.contains(index) {
-            let piece = pieces[index]
-            guard piece.isConfirmed, piece.since <= view, piece.run.version <= version else {
-                break
-            }
-            let next = piece.parts.map(\.run).first {
+            func continues(_ next: DeletedRun) -> Bool {
                 reverse
-                    ? $0.start < run.start && run.start <= $0.end
-                    : $0.start <= run.end && run.end < $0.end
+                    ? next.start < run.start && run.start <= next.end
+                    : next.start <= run.end && run.end < next.end
             }
-            guard let next else { break }
+            guard pieces[index].isConfirmed, pieces[index].since <= view,
+                case var next = pieces[index].run, next.version <= version, continues(next)
+            else { break }
+            if !pieces[index].written.isEmpty {
+                guard let part = pieces[index].parts.first(where: { continues($0.run) }) else {
+                    break
+                }
+                next = part.run
+            }
             if reverse { run.start = next.start } else { run.end = next.end }
             run.version = max(run.version, next.version)
             pieces[index].usedAt = useCount

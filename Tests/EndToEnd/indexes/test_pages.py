@@ -123,11 +123,11 @@ def test_sorted_queries_wait_for_a_place(regions):
         return json.dumps(node.get("/v1/requests?limit=100")).count("/v1/query") == 64
 
     with ThreadPoolExecutor(64) as pool:
-        node.succeed("PUT", "/v1/debug/failpoints/read.begin", {"actions": "pause"})
+        node.succeed("PUT", "/v1/debug/failpoints/read.end", {"actions": "pause"})
         try:
             responses = pool.map(sort, [60_000] * 64)
             regions.until(have_arrived, "64 queries")
             assert sort(50).code == "deadline_exceeded"
         finally:
-            node.succeed("DELETE", "/v1/debug/failpoints/read.begin")
+            node.succeed("DELETE", "/v1/debug/failpoints/read.end")
         assert [response.json()["rows"] for response in responses] == [[{"n": 0}]] * 64

@@ -307,7 +307,7 @@ struct Fields {
     /// Returns the elements of an array of strings, or nil if the field is absent.
     func texts(_ name: FieldName) throws(Problem) -> [String]? {
         guard let value = value(name) else { return nil }
-        let invalid = mistake(.invalidArgument, name, "Must be an array of strings.")
+        var invalid: Problem { mistake(.invalidArgument, name, "Must be an array of strings.") }
         guard case .member(let list) = value, list.kind == .array else { throw invalid }
         var texts: [String] = []
         try list.forEachElement { (element) throws(Problem) in

@@ -36,15 +36,24 @@ extension Gateway {
             options.checksNamedVersions = rules.checksNamedVersions
             options.joinsInOrder = rules.joinsPiecesInOrder
             options.stepsGetVersions = !routing.levels.hasStore(below: .release8)
-            var run = run
-            if run[0].isQuery, let caller = requests[handle]?.context.caller {
-                run[0].confineOrigin(to: caller)
-            }
             let hosted = runs.begin(
                 run, of: handle, for: holder, rule: requests[handle]?.reads.rule, options: options)
             requests[handle]?.worker = .run(hosted)
             continueRun(hosted, at: now, into: &effects)
         }
+    }
+
+    /// Returns whether the query of a client needs a `QueryRun` even within one region.
+    @inline(never)
+    mutating func prepareQuery(_ command: inout Command, of handle: CommandExchange.Handle) -> Bool
+    {
+        if let caller = requests[handle]?.context.caller { command.confineOrigin(to: caller) }
+        guard case .transaction(let read) = command, read.query?.isWholePage == true else {
+            return true
+        }
+        // Leaders hold a version for the next page only from level 12 on, and none from a time.
+        return read.asOf != .latest && read.namedVersion == nil
+            || routing.levels.hasStore(below: .release8)
     }
 
     /// Reports a part, which has left `requests`, to its run.

@@ -14,12 +14,12 @@ extension Gateway {
         _ run: [Command], of handle: CommandExchange.Handle, at now: Now,
         into effects: inout Effects
     ) {
-        // A query takes several steps, even within one region.
-        let isWholeQuery = run[0].isQuery && requests[handle]?.parent == nil
-        guard !isWholeQuery, let route = routing.regions.route(ofAll: run) else {
+        var run = run
+        let needsRun =
+            run[0].isQuery && requests[handle]?.parent == nil && prepareQuery(&run[0], of: handle)
+        guard !needsRun, let route = routing.regions.route(ofAll: run) else {
             return sendAcrossRegions(run, of: handle, at: now, into: &effects)
         }
-        var run = run
         if let (store, level) = routing.programUnderstandingPart(of: run, by: route) {
             let refusal = Refusal.notUnderstood(.outdated(store))
             run = requests[handle]?.batch.refuse(refusal) { $0.level > level } ?? run

@@ -129,7 +129,7 @@ struct EntryWalk {
             guard try look() else { return false }
             let start = VersionedSpace.key(crowded.bytes, at: reader.version)
             let (section, visible) = (
-                walk.wanted.section, KeyRange(start: start, end: crowded.prefixSuccessor)
+                walk.wanted.choice.section, KeyRange(start: start, end: crowded.prefixSuccessor)
             )
             _ = try seek(visible, reverse: false, nil) { (_, key, record) throws(Interruption) in
                 walk.pending = try section.candidate(key, record)
@@ -210,7 +210,7 @@ struct EntryWalk {
         walk.last.replaceSubrange(walk.last.indices, with: key)
         if walk.isDecided {
             walk.replaced.pass(cost: 1)
-        } else if case let candidate = try walk.wanted.section.candidate(key, record),
+        } else if case let candidate = try walk.wanted.choice.section.candidate(key, record),
             candidate.version <= reader.version
         {
             guard walk.wanted.isReverse else { return try decide(candidate, key, &walk, visit) }

@@ -4,12 +4,16 @@ internal import Base
 internal import QueryEngine
 internal import QuerySyntax
 
-/// Some entries of one section.
-struct IndexChoice {
+/// Some entries of one section. It is a class, because a section is costly to copy.
+final class IndexChoice {
     let section: IndexSection
     let plan: IndexPlan
     /// The first key of the query. An index with folders serves only the folder of this key.
     let origin: Key
+
+    init(section: IndexSection, plan: IndexPlan, origin: Key) {
+        (self.section, self.plan, self.origin) = (section, plan, origin)
+    }
 
     /// Why the section cannot serve these keys; nil if it can. History without the checks of the
     /// keys: (1) a tenant queries its own part of the prefix, (2) the step walks through the
@@ -49,22 +53,23 @@ struct IndexChoice {
     }
 
     /// The entries in the order of their keys, or with `leg` in the order of the query.
-    func entries(of rows: KeyRange, leg: IndexOrder.Leg? = nil, isReverse: Bool = false)
-        -> WantedEntries
-    {
+    func entries(
+        of rows: KeyRange, leg: IndexOrder.Leg? = nil, before cutoff: Bytes? = nil,
+        isReverse: Bool = false
+    ) -> WantedEntries {
         var (cells, place) = (plan.columns, leg == nil ? nil : plan.order?.place)
         if section.definition.columns.isPerFolder {
             cells.insert(CellRanges(only: section.definition.folderCell(of: origin)), at: 0)
             place = place.map { $0 + 1 }
         }
         return WantedEntries(
-            cells, of: rows, in: section, isReverse: isReverse || leg == .backwards,
-            windowPlace: place)
+            cells, of: rows, in: self, isReverse: isReverse || leg == .backwards,
+            window: leg.map { window(of: $0, before: cutoff) } ?? .all, at: place)
     }
 
     /// Every query evaluates the odd rows, because they may belong to its result, or fail it.
     func oddEntries(of rows: KeyRange, isReverse: Bool = false) -> WantedEntries {
-        var odd = WantedEntries(Self.oddCells, of: rows, in: section, isReverse: isReverse)
+        var odd = WantedEntries(Self.oddCells, of: rows, in: self, isReverse: isReverse)
         odd.areAllOdd = rows.intersection(section.keys) == section.keys
         return odd
     }
@@ -83,7 +88,7 @@ struct IndexRoute {
 
     var name: String { choices[0].section.definition.name }
     var isDoubtful: Bool { choices[0].plan.isDoubtful }
-    var isListed: Bool { choices.allSatisfy(\.plan.isListed) }
+    var isListed: Bool { choices.allSatisfy { $0.plan.isListed } }
     var isOrdered: Bool { choices.contains { $0.plan.order != nil } }
     /// Its plan, unless it has several.
     var plan: IndexPlan? { choices.count == 1 ? choices[0].plan : nil }
@@ -102,9 +107,12 @@ struct IndexRoute {
         through sections: [IndexSection], for query: Query, over range: KeyRange
     ) throws(QueryFailure) -> [IndexRoute] {
         let named = query.namedIndex
-        let sections = sections.filter {
-            $0.stage != .removing && (named == nil || named == $0.definition.name)
+        func isOther(_ section: borrowing IndexSection) -> Bool {
+            section.stage == .removing || named != nil && named != section.definition.name
         }
+        let sections =
+            sections.indices.contains { isOther(sections[$0]) }
+            ? sections.filter { !isOther($0) } : sections
         func isReady(_ choice: IndexChoice) -> Bool {
             choice.section.isComplete && choice.section.keys.intersection(range) == range
         }
@@ -139,8 +147,10 @@ struct IndexRoute {
     ) -> [IndexChoice] {
         let (request, isNamed) = (query.scope.origin ?? .all, query.namedIndex != nil)
         var fitting: [IndexChoice] = []
-        for section in sections {
-            guard let plan = IndexPlan(query, section.definition.columns, alternative: alternative),
+        for place in sections.indices {
+            let columns = sections[place].definition.columns
+            guard let plan = IndexPlan(query, columns, alternative: alternative),
+                case let section = sections[place],
                 IndexChoice.obstacle(of: plan, in: section, to: request, isNamed: isNamed) == nil
             else { continue }
             fitting.append(IndexChoice(section: section, plan: plan, origin: request.start))

@@ -74,8 +74,7 @@ extension IndexedStep {
         }
         for leg in choice.plan.order?.legs ?? [.forwards] {
             guard case .complete = ending else { break }
-            var entries = choice.entries(of: range, leg: leg)
-            entries.narrow(to: choice.window(of: leg, before: rows.evaluation.cutoff))
+            let entries = choice.entries(of: range, leg: leg, before: rows.evaluation.cutoff)
             ending = try walk.pass(entries, from: start) { (candidate, scan) throws(Interruption) in
                 let before = rows.evaluation.matchedCount
                 let verdict = try rows.add(candidate, by: &scan)

@@ -43,7 +43,7 @@ struct IndexedStep {
         }
         if !query.stopsAtLimit { walk.scan.recallRows() }
         defer { walk.scan.reportRows() }
-        if routes.contains(where: readsInIndexOrder) {
+        if routes.contains(where: { [query] in Self.reads($0, inOrderFor: query) }) {
             // A short read cannot take many rows, because a pause would lose those found so far.
             let count =
                 routes.contains(where: \.isOrdered) ? query.scope.rowsAtFirst ?? wantedCount : .max
@@ -56,13 +56,15 @@ struct IndexedStep {
         }
         if let result = try race() { return result }
         guard let route = routes.first, !isOvertaken else { return try walk.scan.finish() }
-        guard readsInIndexOrder(route) else { return try readInKeyOrder(through: route) }
+        guard Self.reads(route, inOrderFor: query) else {
+            return try readInKeyOrder(through: route)
+        }
         if let result = try readInIndexOrder(through: route, budget: nil) { return result }
         return try walk.scan.finish()
     }
 
     /// A named index may have more candidates than a step can sort by their keys.
-    private func readsInIndexOrder(_ route: IndexRoute) -> Bool {
+    private static func reads(_ route: IndexRoute, inOrderFor query: Query) -> Bool {
         route.isOrdered
             || !query.stopsAtLimit && query.namedIndex != nil && route.plan?.isExact == false
     }

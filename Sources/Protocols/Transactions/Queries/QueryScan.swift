@@ -62,7 +62,11 @@ struct QueryScan {
     var result: QueryResult {
         var result = evaluation.result
         result.index = progress.index
-        if progress.index != nil { result.scannedCount -= progress.excludedCount }
+        if progress.index != nil {
+            result.scannedCount -= progress.excludedCount
+            // The few rows that were read may well lack an optional member.
+            result.missingColumns = []
+        }
         let unread = isStopped ? result.next.take().map(keys(from:)) : rest
         guard let unread, !unread.isEmpty else { return result }
         if isReverse { result.unreadEnd = unread.end } else { result.next = unread.start }

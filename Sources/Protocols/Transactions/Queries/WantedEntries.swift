@@ -7,50 +7,68 @@ internal import Base
 internal import QueryEngine
 
 struct WantedEntries {
-    let section: IndexSection
+    let choice: IndexChoice
     let isReverse: Bool
     /// Whether these are all odd entries of the section, of which there is usually none.
     var areAllOdd = false
     private var columns: [CellRanges]
     /// A further limit of the bytes from one column on.
-    private var window = KeyRange.all
+    private var window: KeyRange
     private let windowPlace: Int
+    /// Whether every entry within the `span` is wanted.
+    private var isContiguous: Bool
 
-    /// - Parameter windowPlace: nil for the column of the row.
+    /// - Parameter place: that of the window; nil for the column of the row.
     init(
-        _ cells: [CellRanges], of rows: KeyRange, in section: IndexSection, isReverse: Bool = false,
-        windowPlace: Int? = nil
+        _ cells: [CellRanges], of rows: KeyRange, in choice: IndexChoice, isReverse: Bool = false,
+        window: KeyRange = .all, at place: Int? = nil
     ) {
-        (self.section, self.isReverse, columns) = (section, isReverse, cells)
-        self.windowPlace = windowPlace ?? cells.count
-        columns.append(CellRanges(last: Self.encoded(rows.intersection(section.keys))))
+        (self.choice, self.isReverse, self.window) = (choice, isReverse, window)
+        windowPlace = place ?? cells.count
+        let own = rows.intersection(choice.section.keys)
+        columns = []
+        columns.reserveCapacity(cells.count + 1)
+        columns += cells
+        columns.append(CellRanges(last: Self.encoded(own)))
+        guard let open = cells.firstIndex(where: { !$0.isFixed }) else {
+            isContiguous = true
+            return
+        }
+        // Until its sweep, a section also has entries of rows beyond its keys.
+        isContiguous =
+            cells[open].ranges.count == 1 && cells[(open + 1)...].allSatisfy(\.allowsAll)
+            && (windowPlace <= open || window == .all) && own == choice.section.keys
+            && choice.section.sweep == nil
     }
 
     /// The window for these rows.
     static func encoded(_ rows: KeyRange) -> KeyRange {
         func encoded(_ row: Key) -> Key {
-            var bytes = Bytes()
+            var bytes = Bytes(capacity: VersionedSpace.storedCount(of: row.bytes))
             VersionedSpace.append(row.bytes, to: &bytes)
             return Key(bytes)
         }
         return KeyRange(start: encoded(rows.start), end: rows.end.map(encoded))
     }
 
-    mutating func narrow(to new: KeyRange) { window = window.intersection(new) }
+    mutating func narrow(to new: KeyRange) {
+        (window, isContiguous) = (window.intersection(new), false)
+    }
 
     /// The stored keys from the first to the last of the entries.
     var span: KeyRange {
-        guard !window.isEmpty, !columns.contains(where: \.ranges.isEmpty) else {
+        guard !window.isEmpty, columns.indices.allSatisfy({ !columns[$0].ranges.isEmpty }) else {
             return KeyRange(end: .least)
         }
         return KeyRange(
-            start: border(after: section.prefix, 0, 0, isEnd: false),
-            end: border(after: section.prefix, 0, columns[0].ranges.count - 1, isEnd: true))
+            start: border(after: choice.section.prefix, 0, 0, isEnd: false),
+            end: border(after: choice.section.prefix, 0, columns[0].ranges.count - 1, isEnd: true))
     }
 
     // Hot path: every entry that a query passes.
     func contains(_ entry: UnsafeRawBufferPointer) -> Bool {
-        var rest = UnsafeRawBufferPointer(rebasing: entry.dropFirst(section.prefix.count))
+        guard !isContiguous else { return true }
+        var rest = UnsafeRawBufferPointer(rebasing: entry.dropFirst(choice.section.prefix.count))
         for place in columns.indices {
             guard place != windowPlace || side(of: rest, to: window) == 0,
                 let index = range(for: rest, at: place), side(of: rest, place, index) == 0
@@ -64,7 +82,7 @@ struct WantedEntries {
     /// Where the walk continues after an entry that it does not want; nil if it is complete. For a
     /// reverse walk that is an exclusive end.
     func goal(after entry: UnsafeRawBufferPointer) -> Key? {
-        window.isEmpty ? nil : goal(after: entry, 0, at: section.prefix.count)
+        window.isEmpty ? nil : goal(after: entry, 0, at: choice.section.prefix.count)
     }
 
     /// The same among the entries that share the bytes before `offset`.
@@ -92,16 +110,23 @@ struct WantedEntries {
             guard let bound = isEnd ? range.end : range.start else {
                 return Key(stem).prefixSuccessor ?? Key(stem)
             }
-            return Key(stem + bound.bytes)
+            return Key(joined(stem, bound))
         }
         let range = columns[place].ranges[index]
         let own =
             columns[place].isListed
             ? border(
-                after: stem + range.start.bytes, place + 1,
+                after: joined(stem, range.start), place + 1,
                 isEnd ? columns[place + 1].ranges.count - 1 : 0, isEnd: isEnd) : edge(of: range)
         guard place == windowPlace, window != .all else { return own }
         return isEnd ? min(own, edge(of: window)) : max(own, edge(of: window))
+    }
+
+    private func joined(_ stem: Bytes, _ rest: Key) -> Bytes {
+        var bytes = Bytes(capacity: stem.count + rest.bytes.count)
+        bytes += stem
+        bytes += rest.bytes
+        return bytes
     }
 
     /// The first range, in the direction of the walk, that these bytes have not passed.

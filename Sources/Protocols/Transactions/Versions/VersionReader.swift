@@ -79,6 +79,8 @@ package struct VersionReader {
     /// Visits the record that decides about a key, if it has one. The stored key is on the stack.
     private func showVersion(of key: Key, _ visit: VersionVisitor) throws(StorageError) -> Bool {
         let count = VersionedSpace.storedCount(of: key.bytes)
+        // The closure would otherwise copy the whole reader.
+        let (view, version, tier) = (view, version, tier)
         let result = withUnsafeTemporaryAllocation(byteCount: count, alignment: 1) { stored in
             VersionedSpace.write(key, at: version, to: stored)
             return Result { () throws(StorageError) in
