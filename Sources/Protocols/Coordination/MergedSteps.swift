@@ -3,13 +3,16 @@
 /// Rows that are sorted by `_key` are complete as soon as no unread key can precede them. If the
 /// best of too many groups are wanted, the range is read once for each share of the groups.
 ///
-/// Where an index gives the order, each region first returns twice its share of the page. A second
-/// round continues those whose last row is on the page, because only they can have more for it.
+/// Where an index gives the order, each region first returns twice its share of the page. Only those
+/// whose last row is on the page can have more for it. The best of them continues alone, because it
+/// often fills the page, and then the others.
 internal import Base
 internal import QueryEngine
 internal import QuerySyntax
 
 struct MergedSteps: StepJoiner {
+    private typealias Cut = (piece: KeyRange, last: Bytes, looks: Int)
+
     private var query: Query
     private let format: RowFormat
     private let limit: Int?
@@ -21,8 +24,9 @@ struct MergedSteps: StepJoiner {
     /// The pieces that continue in the middle of an index.
     private var positions: [(piece: KeyRange, position: Bytes)] = []
     /// The pieces that have stopped at `QueryScope.rowsAtFirst`, with their last rows.
-    private var cuts: [(piece: KeyRange, last: Bytes, looks: Int)] = []
-    private var isSecondRound = false
+    private var cuts: [Cut] = []
+    /// Those that the present round continues.
+    private var continued: [Cut] = []
     /// With a `keyOrder`: the unread keys in ascending order, and the rows that precede them all.
     private var unread: [KeyRange]
     private var settledCount = 0
@@ -66,7 +70,7 @@ struct MergedSteps: StepJoiner {
         var query = query
         query.scope.position = positions.first { $0.piece == piece }?.position
         query.scope.likelyIndex = total.index
-        guard isSecondRound, let cut = cuts.first(where: { $0.piece.overlaps(piece) }) else {
+        guard let cut = continued.first(where: { $0.piece.overlaps(piece) }) else {
             return .evaluate(query, format, limit: limit.map { $0 - settledCount })
         }
         (query.scope.after, query.scope.spentLooks) = (cut.last, cut.looks)
@@ -120,9 +124,12 @@ struct MergedSteps: StepJoiner {
             self = MergedSteps(query, as: format, limit: limit, over: whole)
             return [whole]
         }
-        if !isComplete, !isSecondRound, !cuts.isEmpty {
-            (isSecondRound, query.scope.rowsAtFirst, division) = (true, nil, RestDivision())
-            return cuts.filter { room(after: $0.last) > 0 }.map(\.piece)
+        cuts = cuts.filter { room(after: $0.last) > 0 }.sorted { Key($0.last) > Key($1.last) }
+        if !isComplete, !cuts.isEmpty {
+            continued = cuts.suffix(continued.isEmpty ? 1 : cuts.count)
+            cuts.removeLast(continued.count)
+            (query.scope.rowsAtFirst, division) = (nil, RestDivision())
+            return continued.map(\.piece)
         }
         guard !isComplete, query.scope.share.number + 1 < query.scope.share.count else { return [] }
         do throws(QueryFailure) {

@@ -27,8 +27,13 @@ package struct IndexOrder {
     /// Whether entries with the same columns before `place` have exactly the order of the result.
     package private(set) var isComplete = false
     package private(set) var isBackwards = false
+    /// Whether the entries have all sorting columns, so that only ties are read in vain.
+    package private(set) var isThorough = false
+    /// The columns that follow the order in a forward walk, and in a backward one.
     private var parts: [Part] = []
+    private var reversedParts: [Part] = []
     private let query: Query
+    private let index: IndexColumns
     private let goal: [Query.Order]
     private let isExtreme: Bool
 
@@ -39,29 +44,37 @@ package struct IndexOrder {
             return nil
         }
         let goal = extreme.map { [$0] } ?? query.order
-        (self.query, self.goal, isExtreme) = (query, goal, extreme != nil)
-        var deciding = goal.indices.filter { query.decides(goal[$0]) }[...]
+        (self.query, self.index, self.goal, isExtreme) = (query, index, goal, extreme != nil)
+        let deciding = goal.indices.filter { query.decides(goal[$0]) }[...]
         let listedCount = columns.prefix(while: \.isListed).count
         guard let first = deciding.first.map({ goal[$0] }) else {
             guard isExtreme || listedCount == columns.count else { return nil }
-            (place, isComplete) = (isExtreme ? 0 : columns.count, true)
+            (place, isComplete, isThorough) = (isExtreme ? 0 : columns.count, true, true)
             return
         }
         let found = columns.indices.first { query.reads(first.column, as: $0, of: index) }
         guard let found, found <= listedCount, found != index.list else { return nil }
         (place, isBackwards) = (found, first.isDescending != index.declared[found].isDescending)
-        for next in place..<columns.count {
-            if let order = deciding.first, query.reads(goal[order].column, as: next, of: index),
-                next == place || goal[order].isDescending == index.declared[next].isDescending
-            {
-                parts.append(.sorted(deciding.removeFirst()))
-            } else if columns[next].isFixed {
-                parts.append(.fixed(columns[next].ranges.first?.start.bytes ?? []))
-            } else {
-                break
+        func match(isReversed: Bool) -> (parts: [Part], hasAll: Bool) {
+            var (parts, left) = ([Part](), deciding)
+            for next in found..<columns.count {
+                if let order = left.first, query.reads(goal[order].column, as: next, of: index),
+                    next == found
+                        || (goal[order].isDescending != index.declared[next].isDescending)
+                            == isReversed
+                {
+                    parts.append(.sorted(left.removeFirst()))
+                } else if columns[next].isFixed {
+                    parts.append(.fixed(columns[next].ranges.first?.start.bytes ?? []))
+                } else {
+                    break
+                }
             }
+            return (parts, left.isEmpty)
         }
-        isComplete = isExtreme || deciding.isEmpty && place + parts.count == columns.count
+        (parts, isThorough) = match(isReversed: false)
+        isComplete = isExtreme || isThorough && place + parts.count == columns.count
+        if isBackwards { (reversedParts, isThorough) = match(isReversed: true) }
     }
 
     package var legs: [Leg] {
@@ -73,7 +86,8 @@ package struct IndexOrder {
 
     /// A higher number means that fewer rows are read in vain.
     var quality: Int {
-        !isComplete ? 1 + parts.count : (isBackwards ? 2 : 3) * Limits.columnsPerIndex
+        guard isThorough else { return 1 + (isBackwards ? reversedParts : parts).count }
+        return (isComplete && !isBackwards ? 3 : 2) * Limits.columnsPerIndex
     }
 
     /// The bytes from `place` on that an entry may have, if its row is to follow the cursor and to
@@ -82,34 +96,54 @@ package struct IndexOrder {
     package func window(
         of leg: Leg, before cutoff: Bytes?, appendRow: (Bytes, inout Bytes) -> Void
     ) -> KeyRange {
-        let withRow = isComplete && !isExtreme && leg != .backwards
-        // The entries that cannot be told apart from an order.
-        func ties(of order: Bytes) -> KeyRange {
-            let (cells, row) = split(order)
-            var bytes = Bytes()
-            for part in parts.prefix(leg == .backwards ? 1 : parts.count) {
-                switch part {
-                case .fixed(let cell): bytes += cell
-                case .sorted(let index) where bytes.isEmpty && isBackwards:
-                    bytes += cells[index].prefix(1) + cells[index].dropFirst().map { ~$0 }
-                case .sorted(let index): bytes += cells[index]
-                }
-            }
-            if withRow { appendRow(Bytes(row), &bytes) }
+        guard !isExtreme else {
+            return window(ofExtreme: cutoff.map { ties(of: $0, in: parts.prefix(1)) })
+        }
+        guard leg != .backwards else { return backwardWindow(before: cutoff) }
+        func place(of order: Bytes) -> KeyRange {
+            let ties = ties(of: order, in: parts[...])
+            guard isComplete else { return ties }
+            var bytes = ties.start.bytes
+            appendRow(Bytes(split(order).row), &bytes)
             return KeyRange(prefix: Key(bytes))
         }
-        let worst = cutoff.map(ties)
-        guard !isExtreme else { return window(ofExtreme: worst) }
-        let after = query.scope.after.map(ties)
-        guard leg == .backwards else {
-            let window = KeyRange(
-                start: (withRow ? after?.end : after?.start) ?? .least,
-                end: withRow ? worst?.start : worst?.end)
-            return leg == .nulls ? window.intersection(GroupKey.nulls) : window
-        }
+        let (after, worst) = (query.scope.after.map(place), cutoff.map(place))
+        let window = KeyRange(
+            start: (isComplete ? after?.end : after?.start) ?? .least,
+            end: isComplete ? worst?.start : worst?.end)
+        return leg == .nulls ? window.intersection(GroupKey.nulls) : window
+    }
+
+    /// In each later column the walk meets NULL first, although it sorts last. So the cursor limits
+    /// only the first column, and the cutoff limits those before its first NULL.
+    private func backwardWindow(before cutoff: Bytes?) -> KeyRange {
+        let after = query.scope.after.map { ties(of: $0, in: reversedParts.prefix(1)) }
         guard after?.overlaps(GroupKey.nulls) != true else { return KeyRange(end: .least) }
-        let start = worst?.overlaps(GroupKey.nulls) == false ? worst?.start : nil
+        let start = cutoff.map { cutoff in
+            let cells = split(cutoff).cells
+            let known = reversedParts.prefix {
+                guard case .sorted(let index) = $0 else { return true }
+                return !cells[index].elementsEqual(GroupKey.nulls.start.bytes)
+            }
+            return ties(of: cutoff, in: known).start
+        }
         return KeyRange(start: start ?? .least, end: after?.end).intersection(GroupKey.values)
+    }
+
+    /// The entries that these columns cannot tell apart from an order.
+    private func ties(of order: Bytes, in parts: ArraySlice<Part>) -> KeyRange {
+        let cells = split(order).cells
+        var bytes = Bytes()
+        for (offset, part) in parts.enumerated() {
+            switch part {
+            case .fixed(let cell): bytes += cell
+            case .sorted(let number)
+            where goal[number].isDescending != index.declared[place + offset].isDescending:
+                bytes += cells[number].prefix(1) + cells[number].dropFirst().map { ~$0 }
+            case .sorted(let number): bytes += cells[number]
+            }
+        }
+        return KeyRange(prefix: Key(bytes))
     }
 
     /// Neither a tie nor NULL changes a minimum or a maximum.

@@ -161,7 +161,8 @@ private func rows(_ numbers: Int...) -> Bytes {
         #expect(result?.page.bytes == rows(199, 198, 197, 196, 195, 194, 185, 184, 183, 182))
         #expect(run.steps.prefix(20).allSatisfy { $0.scope?.rowsAtFirst == 1 })
         #expect(run.steps.dropFirst(20).allSatisfy { $0.scope?.spentLooks == 7 })
-        #expect(run.steps.dropFirst(20).map(\.region).sorted() == [0, 18, 19])
+        let again = run.steps.dropFirst(20).map(\.region)
+        #expect(again.first == 19 && again.sorted() == [0, 18, 19])
     }
 
     @Test(arguments: [(RowFormat.elements, 3), (.arrow, 9)])

@@ -93,6 +93,9 @@ struct IndexRoute {
     /// Its plan, unless it has several.
     var plan: IndexPlan? { choices.count == 1 ? choices[0].plan : nil }
 
+    /// Whether it has all conditions and sorting columns.
+    var readsFewInVain: Bool { plan?.decidesAll == true && plan?.order?.isThorough == true }
+
     /// The id of the unique index that has at most one row for it.
     var uniqueIndex: Timestamp? {
         guard choices.count == 1, choices[0].section.stage == .enforced,

@@ -78,25 +78,7 @@ struct IndexedStep {
             budget = max(budget, 2 * min(wantedCount, Limits.candidatesPerRound.upperBound / 2))
         }
         while routes.count > 1 || routes.first?.isDoubtful == true, !isOvertaken {
-            var best: Batch?
-            for route in turns where !isOvertaken {
-                if !route.isOrdered {
-                    let count = best?.isComplete == true ? best?.candidates.count : nil
-                    let batch = try collect(through: route, count: count ?? budget, isRival: true)
-                    if let batch, best.map(batch.isBetter) != false { best = batch }
-                    if best?.isComplete == true,
-                        best?.candidates.count ?? 0 <= Limits.candidatesUnrivalled
-                    {
-                        break
-                    }
-                } else if best?.isComplete != true,
-                    let result = try readInIndexOrder(through: route, budget: budget)
-                {
-                    return result
-                }
-            }
-            // A page may end before the keys of a batch do.
-            if let best, best.isComplete || query.stopsAtLimit { try read(best) }
+            if let result = try round(budget: budget) { return result }
             if budget >= Limits.doubtfulCandidates { routes.removeAll(where: \.isDoubtful) }
             guard budget < Limits.candidatesPerRound.upperBound else { break }
             budget = min(budget * Limits.roundFactor, Limits.candidatesPerRound.upperBound)
@@ -104,14 +86,47 @@ struct IndexedStep {
         return nil
     }
 
-    /// A route that reads rows on its way comes after those that only count entries, unless it
-    /// reads few in vain.
-    private var turns: [IndexRoute] {
-        func turn(_ route: IndexRoute) -> Int {
-            guard route.isOrdered else { return route.name == query.scope.likelyIndex ? 1 : 2 }
-            return route.plan?.decidesAll == true && route.plan?.order?.isComplete == true ? 0 : 3
+    /// Gives each route a turn. Those that read few rows in vain come first, and others read rows
+    /// only after all have counted their entries. Doubtful ones come last.
+    private mutating func round(budget: Int) throws(Interruption) -> QueryResult? {
+        let usual = routes.filter { !$0.isDoubtful }
+        for route in usual where route.readsFewInVain {
+            if let result = try readInIndexOrder(through: route, budget: budget) { return result }
         }
-        return (0...3).flatMap { number in routes.filter { turn($0) == number } }
+        let others = usual.filter { $0.isOrdered && !$0.readsFewInVain }
+        let counted = usual.count > 1 ? usual : usual.filter { !$0.isOrdered }
+        var best = try fewest(among: counted, count: others.isEmpty ? budget : 2 * budget)
+        for route in others where best?.isComplete != true && !isOvertaken {
+            if let result = try readInIndexOrder(through: route, budget: budget) { return result }
+        }
+        if best?.isComplete != true {
+            let doubtful = try fewest(among: routes.filter(\.isDoubtful), count: budget)
+            if let doubtful, best.map(doubtful.isBetter) != false { best = doubtful }
+        }
+        // A page may end before the keys of a batch do.
+        guard let best, best.isComplete || query.stopsAtLimit else { return nil }
+        if best.route.isOrdered, best.candidates.count > wantedCount {
+            return try readInIndexOrder(through: best.route, budget: nil)
+        }
+        try read(best)
+        return nil
+    }
+
+    /// The batch that covers the most keys with the fewest candidates.
+    private mutating func fewest(
+        among rivals: [IndexRoute], count: Int
+    ) throws(Interruption) -> Batch? {
+        var (best, count) = (Batch?.none, count)
+        let likely = query.scope.likelyIndex
+        for route in rivals.filter({ $0.name == likely }) + rivals.filter({ $0.name != likely }) {
+            guard count > Limits.candidatesUnrivalled, !isOvertaken else { break }
+            guard let batch = try collect(through: route, count: count, isRival: true),
+                best.map(batch.isBetter) != false
+            else { continue }
+            best = batch
+            if batch.isComplete { count = batch.candidates.count }
+        }
+        return best
     }
 
     // MARK: The order of the keys

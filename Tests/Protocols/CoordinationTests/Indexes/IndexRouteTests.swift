@@ -39,6 +39,7 @@ struct IndexRouteTests {
         var table = try Self.table("n", "a,n", "t,-n", "x")
         let cases: [(terms: String, limit: Int?)] = [
             ("order_by=n.desc", 20), ("order_by=n,t", 20), ("order_by=n.desc,t.desc", 20),
+            ("order_by=t.desc,n", 5),
             ("t.eq.7 order_by=n", 20), ("t.in.7,8,9 order_by=n.desc", 5),
             ("t.in.7,8,9 n.lt.500", nil), ("aggregates=max.n", nil), ("aggregates=min.n", nil),
             ("a.eq.1 aggregates=max.n", nil), ("t.in.1,2 aggregates=min.n", nil),
