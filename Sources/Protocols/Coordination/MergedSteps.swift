@@ -3,9 +3,9 @@
 /// Rows that are sorted by `_key` are complete as soon as no unread key can precede them. If the
 /// best of too many groups are wanted, the range is read once for each share of the groups.
 ///
-/// Where an index gives the order, each region first returns twice its share of the page. Only those
-/// whose last row is on the page can have more for it. The best of them continues alone, because it
-/// often fills the page, and then the others.
+/// Where an index gives the order, each region first returns twice its share of the page. Only
+/// those whose last row is on the page can have more for it. The best of them continues alone,
+/// because it often fills the page, and then the others.
 internal import Base
 internal import QueryEngine
 internal import QuerySyntax

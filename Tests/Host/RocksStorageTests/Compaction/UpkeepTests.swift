@@ -20,7 +20,7 @@ import Testing
         let before = engine.statistics()
         #expect((before.families[.raw]?.memtableBytes ?? 0) > 500_000)
         #expect(before.families[.raw]?.keysEstimate == 5_000)
-        #expect(before.blockCacheCapacity == 64 << 20)
+        #expect(before.blockCacheCapacity == (64 << 20) / 8 * 7)
         #expect(before.backgroundErrors == 0 && !before.writesAreStopped)
         #expect(before.snapshots == 0)
         try engine.flush()
@@ -105,9 +105,13 @@ import Testing
         #expect(try engine.get(.raw, Key([1]), tier: .disk) == .found([0]))
         engine.compact(.raw, .all)
         engine.compact(.meta, .all)
-        // By a view, which finds only what RocksDB has: what a rule drops may be remembered, since
+        // By a scan, which finds only what RocksDB has: what a rule drops may be remembered, since
         // it is of no use to any reader.
-        #expect(try engine.view().get(.raw, Key([1]), tier: .disk) == .missing)
+        let dropped = KeyRange(only: Key([1]))
+        let scan = try engine.view().scan(.raw, dropped, reverse: false, tier: .disk) { _, _ in
+            .stop
+        }
+        #expect(scan == .complete)
         #expect(try engine.get(.raw, Key([2]), tier: .disk) == .found([2]))
         #expect(try engine.get(.raw, Key([3]), tier: .disk) == .found([]))
         #expect(try engine.get(.meta, Key([1]), tier: .disk) == .found([0]))

@@ -158,7 +158,7 @@ private func at(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1
             "replace", "with_tokens", "with_settings", "ignore_clock", "more", "restore_id",
         ]
         // The worlds with indexes send these.
-        let ofIndexes = ["index", "unique", "paged"]
+        let ofIndexes = ["index", "unique", "paged", "per_folder"]
         // These make ordinary transactions.
         let ofTerraform = ["state_lock", "ID"]
         let unused = Set(AnyRequests.unused(in: 3_000)).subtracting(
