@@ -42,7 +42,6 @@ class Fit:
         self.conditions = (*(each for each in query.where if each.name in self.fixed), *self.bounds)
         self.order = tuple(each for each in query.order if each.name not in self.fixed)
         self.has_order = bool(query.order) and self.order == self.rest
-        self.rank = (len(self.fixed), self.has_order, bool(self.bounds))
 
     @functools.cached_property
     def is_wide(self):
@@ -66,7 +65,7 @@ class Case:
         self.fixed = {each.name for each in query.where if each.op in ("eq", "is_null")}
         self.restricted = {each.name for each in query.where}
         self.fits = [Fit(index, self) for index in indexes]
-        self.usable = [fit for fit in self.fits if any(fit.rank)]
+        self.usable = [fit for fit in self.fits if fit.fixed or fit.has_order or fit.bounds]
 
     @property
     def wide_fits(self):
@@ -79,16 +78,16 @@ class Case:
 
 
 def rival_index(case):
-    """Several indexes fit, and one of the highest rank selects many rows."""
-    best = max(fit.rank for fit in case.fits)
-    return len(case.usable) > 1 and any(
-        fit.rank == best and fit.is_wide and (fit.has_filter or not fit.has_order)
-        for fit in case.usable
-    )
+    """Several indexes take turns, in each of many regions or by reading rows in their order."""
+    query = case.query
+    leading = [name for name, _ in query.order[:1]] + list(query.aggregate or ())[1:]
+    named = {each.name for each in query.where + query.where_any} | set(leading)
+    rivals = [fit for fit in case.fits if (fit.fixed or [fit.next])[0] in named]
+    return len(rivals) > 1 and (case.regions > 1 or bool(leading))
 
 
 def opposite_order(case):
-    """The order begins with the next column of an index, in the other direction."""
+    """The order reverses the next column of an index, and many rows may tie in that."""
     return any(
         fit.order and fit.order[0].name == fit.next and fit.order[0] != fit.rest[0]
         for fit in case.wide_fits
@@ -104,28 +103,9 @@ def partial_order(case):
     )
 
 
-def extreme(case):
-    """A minimum or maximum is that of the next column of an index, or of a fixed column."""
-    function, name = case.query.aggregate or (None, None)
-    return function in ("min", "max") and any(
-        name == fit.next or name in case.fixed for fit in case.wide_fits
-    )
-
-
 def alternatives(case):
     """Only `where_any` selects few rows."""
     return bool(case.query.where_any and case.wide_fits)
-
-
-def not_null(case):
-    """The only condition on the next column of an index is `not_null`."""
-    return any(fit.ops == {"not_null"} for fit in case.wide_fits)
-
-
-def column_after_list(case):
-    """The next column of an index has `in`, and the one after it is restricted or sorted."""
-    used = case.restricted | {name for name, _ in case.query.order}
-    return any(fit.listed and fit.rest[1:] and fit.rest[1].name in used for fit in case.wide_fits)
 
 
 def skipped_column(case):
@@ -145,7 +125,7 @@ def list_in_each_region(case):
 
 
 def page_in_each_region(case):
-    """Each of many regions fills a whole page in the order of an index."""
+    """Each of many regions reads its share of a page in the order of an index."""
     return case.regions > 1 and any(
         fit.has_order
         and fit.is_wide
@@ -164,10 +144,7 @@ SLOW_FORMS = [
     rival_index,
     opposite_order,
     partial_order,
-    extreme,
     alternatives,
-    not_null,
-    column_after_list,
     skipped_column,
     list_in_each_region,
     page_in_each_region,
