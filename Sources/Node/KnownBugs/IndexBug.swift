@@ -16,6 +16,10 @@ package enum IndexBug: String, CaseIterable, Hashable, Sendable {
     case mergedSectionIsComplete
     /// Each step of a query takes a new version, like the first.
     case stepsTakeOwnVersions
+    /// A query takes its sections as built, although its view is from before that.
+    case sectionsAreAheadOfView
+    /// A section stays marked as free of odd entries when it gets one.
+    case oddEntryKeepsMark
     /// A probe does not see the claims of other transactions.
     case probeMissesClaims
     /// A probe takes a value as free although the change of its holder may still roll back.

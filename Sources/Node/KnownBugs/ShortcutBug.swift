@@ -16,6 +16,8 @@ package enum ShortcutBug: String, CaseIterable, Hashable, Sendable {
     case summaryWaitsForEndOfTurn
     /// A shard keeps the view of its reads after the end of the turn.
     case sharedViewOutlastsTurn
+    /// A shard keeps that view after a write within the turn.
+    case sharedViewOutlastsWrite
     /// A grant serves the calls of a request that was sent after its own.
     case grantServesLaterRequest
     /// A commit accepts a read version above its own timestamp.

@@ -1,6 +1,7 @@
 /// The rules of a region's sections that a known bug switches off, and the values that it
 /// falsifies.
 internal import Base
+internal import Commands
 internal import KnownBugs
 internal import Messages
 internal import Replication
@@ -46,5 +47,22 @@ extension RegionRules {
         var sections = try IndexSections.stored(of: group.records, in: copy.view())
         for place in sections.all.indices { sections.all[place].backlog = nil }
         if !sections.isEmpty { sections.store(in: group.records, into: &data) }
+    }
+}
+
+extension Region {
+    @inline(__always)
+    mutating func injectBug(inSectionsOf time: inout ReadTime, on shard: inout ShardState) {
+        if settings.mutations.has(.sectionsAreAheadOfView) {
+            var built = sections
+            for place in built.all.indices { built.all[place].backlog = nil }
+            time.sections = KnownSections(built, record: sections.encoded)
+        }
+        guard settings.mutations.has(.oddEntryKeepsMark), let runs = shard.view().deletedRuns
+        else { return }
+        for odd in sections.all.map({ $0.entries(cells: IndexSection.oddCells) }) {
+            let mark = DeletedRun(start: odd.start, end: odd.end ?? odd.start, version: 0)
+            runs.shared.use { $0.report(mark, in: runs.state) }
+        }
     }
 }

@@ -25,6 +25,7 @@ extension RegionRules {
     var joinedPrimariesTakeTimestamps: Bool { !mutations.has(.joinedPrimaryKeepsStart) }
     var groupsNameAllKeys: Bool { !mutations.has(.groupNamesFirstMember) }
     var turnsEndSharedView: Bool { !mutations.has(.sharedViewOutlastsTurn) }
+    var writesEndSharedView: Bool { !mutations.has(.sharedViewOutlastsWrite) }
 
     /// Every answer without an entry needs the lease or a read index, also a grant.
     func needsLease(toAnswer outcome: Outcome) -> Bool {

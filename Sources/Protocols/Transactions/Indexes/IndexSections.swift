@@ -144,8 +144,8 @@ package final class KnownSections: Hashable, Sendable {
     fileprivate let sections: IndexSections
     fileprivate let record: Key
 
-    package init(_ sections: IndexSections) {
-        (self.sections, record) = (sections, Key(sections.encoded))
+    package init(_ sections: IndexSections, record: Bytes? = nil) {
+        (self.sections, self.record) = (sections, Key(record ?? sections.encoded))
     }
 
     package static func == (a: KnownSections, b: KnownSections) -> Bool { a.record == b.record }

@@ -158,6 +158,7 @@ extension Region {
         var time = shard.requests[request]?.time ?? firstTime(at: now)
         time.mayBeClosed = mayBeClosed
         time.sections = leadership?.knownSections
+        injectBug(inSectionsOf: &time, on: &shard)
         return time
     }
 
