@@ -72,6 +72,13 @@ package struct KeyRange: Hashable, Sendable {
         return key < end
     }
 
+    /// Whether both bounds of the other range lie within those of this one.
+    package func covers(_ other: KeyRange) -> Bool {
+        guard start <= other.start else { return false }
+        guard let end else { return true }
+        return other.end.map { $0 <= end } ?? false
+    }
+
     package func overlaps(_ other: KeyRange) -> Bool {
         guard !isEmpty, !other.isEmpty else { return false }
         let endsBeforeOther = end.map { $0 <= other.start } ?? false

@@ -149,7 +149,7 @@ extension RegionKeys {
     package func contain(_ command: Command) -> Bool {
         if let key = command.rawKey { return raw.contains(key) }
         if let extent = command.rawExtent {
-            return extent.isEmpty || extent.intersection(raw) == extent
+            return extent.isEmpty || raw.covers(extent)
         }
         if group == .first, versioned == .all { return true }
         if case .commitStep(let step) = command, step.isRepeatable, let anchor = step.anchor {

@@ -97,7 +97,7 @@ struct MemberSearch: StepJoiner {
         range.end = result.next ?? range.end
         missing = result.scannedCount > 0 ? result.missingColumns : query.usedMembers
         guard !missing.isEmpty, !range.isEmpty, result.failure == nil, result.index == nil,
-            range.intersection(query.keyBounds) != range || query.listedKeys != nil
+            !query.keyBounds.covers(range) || query.listedKeys != nil
                 || query.isSorted && page.isComplete
         else { return [] }
         probe = query.probe(forMembers: missing)

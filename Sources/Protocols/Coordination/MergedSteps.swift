@@ -5,7 +5,7 @@
 ///
 /// Where an index gives the order, each region first returns twice its share of the page. Only
 /// those whose last row is on the page can have more for it. The best of them continues alone,
-/// because it often fills the page, and then the others.
+/// because it often fills the page, and then the others. A single region writes the page itself.
 internal import Base
 internal import QueryEngine
 internal import QuerySyntax
@@ -55,7 +55,7 @@ struct MergedSteps: StepJoiner {
 
     var result: QueryResult {
         var result = total
-        guard total.failure == nil else { return result }
+        guard total.failure == nil, total.page.rowCount == 0 else { return result }
         do throws(QueryFailure) {
             (result.page, result.lastOrder) =
                 query.isGrouped ? try groups.page(as: format) : best.page(as: format)
@@ -67,14 +67,16 @@ struct MergedSteps: StepJoiner {
 
     func work(for piece: KeyRange) -> QueryStep.Work {
         if let work = division.work(for: piece) { return work }
-        var query = query
-        query.scope.position = positions.first { $0.piece == piece }?.position
-        query.scope.likelyIndex = total.index
-        guard let cut = continued.first(where: { $0.piece.overlaps(piece) }) else {
-            return .evaluate(query, format, limit: limit.map { $0 - settledCount })
+        var (query, scope, limit) = (query, query.scope, limit.map { $0 - settledCount })
+        scope.position = positions.first { $0.piece == piece }?.position
+        scope.likelyIndex = total.index
+        scope.isOnlyStep = stepCount == 0 && piece == whole
+        if let cut = continued.first(where: { $0.piece.overlaps(piece) }) {
+            (scope.after, scope.spentLooks) = (cut.last, cut.looks)
+            limit = max(1, room(after: cut.last))
         }
-        (query.scope.after, query.scope.spentLooks) = (cut.last, cut.looks)
-        return .evaluate(query, format, limit: max(1, room(after: cut.last)))
+        query.scope = scope
+        return .evaluate(query, format, limit: limit)
     }
 
     mutating func begin(regionCount: Int) {
@@ -98,6 +100,7 @@ struct MergedSteps: StepJoiner {
             return []
         }
         total.count(step)
+        if step.page.rowCount > 0 { (total.page, total.lastOrder) = (step.page, step.lastOrder) }
         if let looks = step.looksUntilCut, let last = step.sortedRows.last {
             cuts.append((piece, last.order, looks))
         }

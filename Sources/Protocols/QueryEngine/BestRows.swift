@@ -107,6 +107,13 @@ struct BestRows {
         guard orderBytes <= Limits.groupBytesPerQuery else { throw .sortedRowsTooLarge }
     }
 
+    /// The `SortedRow.order` of any row.
+    func order(of row: borrowing RowReader) throws(QueryFailure) -> Bytes {
+        var slot = Slot()
+        try Self.fill(&slot, with: row, first: try row.cell(order[0].column), by: order)
+        return slot.content.bytes
+    }
+
     /// Returns false if the row fails, which counts only if it remains.
     @inline(never)
     private mutating func convertEarly(_ row: borrowing RowReader) -> Bool {

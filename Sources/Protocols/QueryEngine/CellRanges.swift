@@ -20,7 +20,7 @@ package struct CellRanges: Sendable {
 
     package init(only cell: Bytes) { (ranges, isListed) = ([KeyRange(prefix: Key(cell))], true) }
 
-    /// For the last part of an entry, whose size nobody needs.
+    /// For the row's key. It ends an entry, so `count(ofFirst:in:)` is never needed for it.
     package init(last range: KeyRange) { ranges = range.isEmpty ? [] : [range] }
 
     /// Whether at most one cell is allowed.

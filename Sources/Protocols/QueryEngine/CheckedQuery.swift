@@ -67,6 +67,24 @@ struct CheckedQuery: Sendable {
             || alternatives.contains { $0.column == place }
     }
 
+    /// Whether a condition concerns `_key`.
+    var restrictsKeys: Bool {
+        func isOnKey(_ each: Condition) -> Bool { columns[each.column].source == .key }
+        return conditions.contains(where: isOnKey) || alternatives.contains(where: isOnKey)
+    }
+
+    /// An estimate of its memory, in which the text is kept as written and as checked.
+    var byteCount: Int {
+        let (bytesPerTerm, bytesPerConstant) = (1 << 10, 128)
+        func bytes(of conditions: [QueryText.Condition]) -> Int {
+            conditions.reduce(0) {
+                $1.constants.reduce($0) { $0 + 2 * $1.count + bytesPerConstant }
+            }
+        }
+        return bytes(of: text.conditions) + bytes(of: text.alternatives)
+            + (text.columns.count + outputs.count) * bytesPerTerm
+    }
+
     /// The first program that understands all of the text.
     var level: ProgramLevel {
         if columns.contains(where: { $0.type == .nanoTimestamp }) { return .release8 }
@@ -239,7 +257,10 @@ struct CheckedQuery: Sendable {
                 "Required: the names and types of members, unless select or aggregates is given. "
                     + "martlet kv columns and GET /v1/columns list them.")
         }
-        for (index, name) in (text.selection ?? text.columns.map(\.name)).enumerated() {
+        let names = text.selection ?? text.columns.map(\.name)
+        selection.reserveCapacity(names.count)
+        outputs.reserveCapacity(names.count)
+        for (index, name) in names.enumerated() {
             let place = try place(of: name, .select, index)
             selection.append(place)
             outputs.append(Output(name: name, type: columns[place].type, isQuoted: isQuoted(place)))

@@ -7,8 +7,8 @@ internal import QuerySyntax
 
 /// It is a class, because it is copied with each of its routes.
 package final class IndexPlan {
-    package private(set) var columns: [CellRanges] = []
-    package private(set) var order: IndexOrder?
+    @exclusivity(unchecked) package private(set) var columns: [CellRanges] = []
+    @exclusivity(unchecked) package private(set) var order: IndexOrder?
     /// The leading columns whose cells are listed. A walk seeks by them and by the next column,
     /// whereas later ones mostly filter.
     private var listedCount = 0
@@ -25,7 +25,6 @@ package final class IndexPlan {
     /// Returns nil if the query neither restricts nor sorts a column of the index.
     /// - Parameter alternative: the place of a condition of `where_any` that is taken as true.
     package init?(_ query: Query, _ index: IndexColumns, alternative: Int? = nil) {
-        guard query.mentionsColumn(of: index) else { return nil }
         (self.query, self.index) = (query, index)
         let conditions =
             alternative.map { query.conditions + [query.alternatives[$0]] } ?? query.conditions
@@ -74,6 +73,12 @@ package final class IndexPlan {
             return false
         }
         return columns[..<order.place].allSatisfy(\.isFixed)
+    }
+    /// Whether that walk meets only rows of the page, unless their entries are replaced. Sorting by
+    /// `_key` is left out, because it fails for a key that is no text.
+    package var givesPage: Bool {
+        givesOrder && decidesAll
+            && query.order.allSatisfy { query.columns[$0.column].source == .member }
     }
     /// Whether every row with these cells meets all conditions.
     package var decidesAll: Bool {
@@ -127,13 +132,15 @@ extension Query {
 
     /// The keys of a condition `in` on `_key`, which serve a step better than any index.
     package var listedKeys: [Key]? {
-        guard scope.origin != nil, namedIndex == nil || !mayUseIndex else { return nil }
+        guard restrictsKeys, scope.origin != nil, namedIndex == nil || !mayUseIndex else {
+            return nil
+        }
         let list = conditions.first { $0.operation == .among && columns[$0.column].source == .key }
         return list?.texts.map { Key($0) }
     }
 
     /// False only if it has no plan for the index. That is far cheaper to find out than a plan.
-    fileprivate func mentionsColumn(of index: IndexColumns) -> Bool {
+    package func mentionsColumn(of index: IndexColumns) -> Bool {
         (0..<index.query.columns.count).contains { place in
             usedMembers.contains { reads($0, as: place, of: index) }
         }

@@ -18,6 +18,7 @@ extension Query {
     /// No row of the result lies outside these keys. The conditions still judge those inside.
     package var keyBounds: KeyRange {
         var bounds = keysAfterCursor
+        guard restrictsKeys else { return bounds }
         for (condition, written) in zip(conditions, text.conditions) {
             bounds = bounds.intersection(keys(meeting: written, on: columns[condition.column]))
         }

@@ -1,7 +1,7 @@
 /// A checked query, and the scope of one of its steps.
 ///
-/// All that follows from the text is computed once and lies behind one reference, because a query
-/// is copied at every step of its way.
+/// All that follows from the text is computed once. A query is a single reference, because it is
+/// copied at every step of its way.
 package import Base
 internal import JSONBytes
 package import QuerySyntax
@@ -56,20 +56,38 @@ package struct Query: Hashable, Sendable {
         let checked: CheckedQuery
         let layout: RowReader.Layout
         let level: ProgramLevel
+        let byteCount: Int
+        let restrictsKeys: Bool
 
         init(_ checked: CheckedQuery) {
-            (self.checked, layout, level) = (checked, RowReader.Layout(checked), checked.level)
+            (layout, level) = (RowReader.Layout(checked), checked.level)
+            (byteCount, restrictsKeys) = (checked.byteCount, checked.restrictsKeys)
+            self.checked = checked
+        }
+    }
+
+    private final class Scoped: Sendable {
+        let compiled: Compiled
+        let scope: QueryScope
+
+        init(_ compiled: Compiled, _ scope: QueryScope) {
+            (self.compiled, self.scope) = (compiled, scope)
         }
     }
 
     static let keyName = Bytes("_key".utf8)
     static let versionName = Bytes("_version".utf8)
 
-    private var compiled: Compiled
-    package var scope = QueryScope()
+    private var scoped: Scoped
+    private var compiled: Compiled { scoped.compiled }
+
+    package var scope: QueryScope {
+        _read { yield scoped.scope }
+        set { scoped = Scoped(compiled, newValue) }
+    }
 
     package init(_ text: QueryText) throws(QueryMistake) {
-        compiled = Compiled(try CheckedQuery(text))
+        scoped = Scoped(Compiled(try CheckedQuery(text)), QueryScope())
     }
 
     /// All other properties follow from the text.
@@ -88,6 +106,8 @@ package struct Query: Hashable, Sendable {
     var groupColumns: [Int] { compiled.checked.groupColumns }
     var aggregates: [Aggregate] { compiled.checked.aggregates }
     var layout: RowReader.Layout { compiled.layout }
+    var byteCount: Int { compiled.byteCount + (scope.after?.count ?? 0) }
+    var restrictsKeys: Bool { compiled.restrictsKeys }
 
     /// The first program that understands the text and the scope.
     var level: ProgramLevel {
@@ -105,7 +125,7 @@ package struct Query: Hashable, Sendable {
     package mutating func forbidTrimming() {
         var checked = compiled.checked
         for place in checked.text.columns.indices { checked.text.columns[place].mayTrim = false }
-        compiled = Compiled(checked)
+        scoped = Scoped(Compiled(checked), scope)
     }
 
     /// A query that looks for some used members in every row. It reads them as `bool`, so that no

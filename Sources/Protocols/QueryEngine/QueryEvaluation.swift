@@ -8,8 +8,8 @@ package struct QueryEvaluation {
     private let conditions: [Condition]
     private let alternatives: [Condition]
     private let selection: [Int]
-    private let isGrouped: Bool
-    private let isSorted: Bool
+    /// Whether the rows go to `best`.
+    private var sorts: Bool
     /// Whether the rows are sorted by `_key` and arrive best first, and whether that is backwards.
     private let isBestFirst: Bool
     package let isReverse: Bool
@@ -17,10 +17,14 @@ package struct QueryEvaluation {
     private let outputLimit: Int
     private var row: RowReader
     private var writer: RowWriter
-    private var groups: Groups
+    private var groups: Groups?
     private var best: BestRows?
     private var inputBytes = 0
-    private var progress = QueryResult()
+    private var scannedCount = 0
+    /// These become the properties of its `result`.
+    private var next: Key?
+    private var failure: QueryFailure?
+    private var lastOrder: Bytes?
     /// The rows that have met the conditions.
     package private(set) var matchedCount = 0
     /// The key of the first of them.
@@ -33,36 +37,39 @@ package struct QueryEvaluation {
         conditions = query.conditions
         alternatives = query.alternatives
         selection = query.selection
-        isGrouped = query.isGrouped
-        isSorted = query.isSorted
+        sorts = query.isSorted && !query.isGrouped
         isBestFirst = query.keyOrder != nil && query.scope.origin != nil
         isReverse = isBestFirst && query.keyOrder == .descending
         rowLimit = limit ?? .max
         self.outputLimit = outputLimit
         row = RowReader(query)
         writer = RowWriter(query.outputs, as: format)
-        groups = Groups(query)
-        if isSorted, !isGrouped {
+        if query.isGrouped { groups = Groups(query) }
+        if sorts {
             let limit = min(rowLimit, Limits.sortedRowsPerQuery)
             best = BestRows(query, as: format, limit: limit, isReverse: isReverse)
         }
     }
 
-    package var excludedCount: Int { progress.scannedCount - matchedCount }
-    package var hasFailed: Bool { progress.failure != nil }
+    package var excludedCount: Int { scannedCount - matchedCount }
+    package var hasFailed: Bool { failure != nil }
 
     /// Tells a new evaluation that its rows will come roughly from best to worst, and that only
     /// this many are wanted.
     package mutating func expectOrder(limit: Int) { best?.expectOrder(limit: limit) }
 
+    /// Tells a sorted evaluation without a row that the rows of the page will come exactly in their
+    /// order. It then writes each to `QueryResult.page` at once.
+    package mutating func expectPage() { sorts = false }
+
     /// The place in the order that a row has to precede to change the result; nil if any row may.
-    package var cutoff: Bytes? { best?.cutoff ?? groups.cutoff }
+    package var cutoff: Bytes? { best?.cutoff ?? groups?.cutoff }
 
     /// Whether the step ends before the next row.
     @inline(__always)
     package var isFull: Bool {
         writer.rowCount >= rowLimit || writer.byteCount >= outputLimit
-            || inputBytes >= Limits.inputBytesPerQueryStep || groups.fillsStep
+            || inputBytes >= Limits.inputBytesPerQueryStep || groups?.fillsStep == true
     }
 
     /// - Returns: false if the step has ended before this key, has failed at it, or needs no other.
@@ -71,10 +78,10 @@ package struct QueryEvaluation {
         key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, version: UInt64
     ) -> Bool {
         guard !isFull else {
-            progress.next = Key(Bytes(key))
+            next = Key(Bytes(key))
             return false
         }
-        progress.scannedCount += 1
+        scannedCount += 1
         inputBytes += key.count + value.count
         do throws(QueryFailure) {
             try row.begin(key: key, value: value, version: version)
@@ -85,20 +92,22 @@ package struct QueryEvaluation {
             if !alternatives.isEmpty, try !hasTrueAlternative() { return true }
             if matchedCount == 0 { firstMatch = Key(Bytes(key)) }
             matchedCount &+= 1
-            if isGrouped {
-                try groups.add(row)
-            } else if isSorted {
+            if sorts {
                 try best?.add(row)
                 if isBestFirst { return best?.enteredCount != rowLimit }
+            } else if groups != nil {
+                try groups?.add(row)
             } else {
                 for index in selection.indices {
                     writer.append(try row.cell(selection[index]), at: index)
                 }
                 writer.endRow()
+                if writer.rowCount == 1, best != nil { writer.reserve(rowCount: rowLimit) }
+                if writer.rowCount == rowLimit { lastOrder = try best?.order(of: row) }
             }
             return true
         } catch {
-            progress.failure = error
+            failure = error
             return false
         }
     }
@@ -112,11 +121,14 @@ package struct QueryEvaluation {
     }
 
     package var result: QueryResult {
-        guard progress.failure == nil else { return progress }
-        var result = progress
+        var result = QueryResult()
+        (result.scannedCount, result.next, result.failure) = (scannedCount, next, failure)
+        guard failure == nil else { return result }
+        result.lastOrder = lastOrder
         result.page = writer.page
-        result.groups = groups.all
+        result.groups = groups?.all ?? []
         result.missingColumns = row.missingColumns
+        guard sorts else { return result }
         do throws(QueryFailure) {
             result.sortedRows = try best?.rows(readBy: row) ?? []
         } catch {

@@ -25,12 +25,14 @@ package struct QueryScope: Hashable, Sendable {
     package var position: Bytes?
     package var share = Share()
     /// The sorted rows after which a step may stop, if an index gives their order. Like the next
-    /// two properties it only saves work, so earlier programs may skip it.
+    /// three properties it only saves work, so earlier programs may skip it.
     package var rowsAtFirst: Int?
     /// The `QueryResult.looksUntilCut` of the previous step over the same keys.
     package var spentLooks = 0
     /// The index that another step has chosen, which is tried first.
     package var likelyIndex: String?
+    /// Whether no other step has rows for a sorted page, so that this one may write the page.
+    package var isOnlyStep = false
     /// The `QueryResult.paused` that this step continues. It never leaves its store.
     package var paused: PausedScan?
     /// Whether the missing columns must be those of a full scan. It never leaves its gateway.

@@ -45,8 +45,8 @@ package struct QueryStep: Hashable, Sendable {
     /// Whether the result of this step is the client's page, if one region has all its keys.
     package var isWholePage: Bool {
         guard !isEmpty, case .evaluate(let query, _, _) = work else { return false }
-        return !query.isSorted && !query.isGrouped && query.scope.origin != nil
-            && query.keyBounds == .all && query.listedKeys == nil
+        return !query.isSorted && !query.isGrouped && !query.restrictsKeys
+            && query.scope.origin != nil
     }
 
     /// Whether it is worth a try on an event loop, where it gets `Limits.looksOfInlineQuery`.
@@ -57,20 +57,11 @@ package struct QueryStep: Hashable, Sendable {
         return !query.isSorted || query.scope.rowsAtFirst ?? limit ?? 0 < Limits.looksOfInlineQuery
     }
 
-    /// An estimate of its memory in a gateway, where the text is kept as written and as checked.
+    /// An estimate of its memory in a gateway.
     package var byteCount: Int {
-        let (bytesPerRequest, bytesPerTerm, bytesPerConstant) = (4 << 10, 1 << 10, 128)
-        guard case .evaluate(let query, _, _) = work else {
-            return bytesPerRequest + range.byteCount
-        }
-        let text = query.text
-        var count = bytesPerRequest + range.byteCount + (query.scope.after?.count ?? 0)
-        for each in text.alternatives.isEmpty
-            ? text.conditions : text.conditions + text.alternatives
-        {
-            for constant in each.constants { count += 2 * constant.count + bytesPerConstant }
-        }
-        return count + (text.columns.count + query.outputs.count) * bytesPerTerm
+        let bytesPerRequest = 4 << 10
+        let queryBytes = if case .evaluate(let query, _, _) = work { query.byteCount } else { 0 }
+        return bytesPerRequest + range.byteCount + queryBytes
     }
 
     /// Whether no key has to be read. HEAD asks for no rows, and so only learns the version.
@@ -130,7 +121,7 @@ package struct SizedRange: Hashable, Sendable {
 package struct QueryResult: Hashable, Sendable {
     /// The number of keys whose values were looked at.
     package var scannedCount = 0
-    /// The rows. A gateway also writes the merged groups and sorted rows here.
+    /// The rows. Merged groups and sorted rows are written here once they are final.
     package var page = RowPage()
     /// The groups of one step.
     package var groups: [Group] = []
@@ -158,7 +149,7 @@ package struct QueryResult: Hashable, Sendable {
     package var looksUntilCut: Int?
     /// The id of a unique index in which the step has found a row by all its columns.
     package var uniqueIndex: UInt64?
-    /// The `SortedRow.order` that ends a full sorted page. Only a gateway sets it.
+    /// The `SortedRow.order` that ends a full sorted `page`.
     package var lastOrder: Bytes?
     /// The progress of a short read that has paused. The result then contains nothing else.
     package var paused: PausedScan?
@@ -166,6 +157,8 @@ package struct QueryResult: Hashable, Sendable {
 
     package init() {}
 
+    // Hot path: every answer. A call would copy the result.
+    @inline(__always)
     package var byteCount: Int {
         let listed = columns.reduce(0) { $0 + $1.name.count + MemoryLayout<FoundColumn>.size }
         let grouped = groups.reduce(0) { $0 + $1.byteCount }

@@ -31,6 +31,8 @@ struct RowWriter {
     private var columnBytes = 0
     private(set) var rowCount = 0
 
+    private static let reservedBytesMax = 32 << 10
+
     init(_ outputs: [Query.Output], as format: RowFormat) {
         self.format = format
         self.outputs = outputs
@@ -46,6 +48,12 @@ struct RowWriter {
     }
 
     mutating func reserve(byteCount: Int) { json.reserveCapacity(byteCount) }
+
+    /// Makes room for this many rows like the first, as far as a usual page.
+    mutating func reserve(rowCount: Int) {
+        let rows = min(rowCount, Self.reservedBytesMax)
+        reserve(byteCount: min(rows * (json.count + json.count / 8), Self.reservedBytesMax))
+    }
 
     private mutating func beginRow() {
         if format == .elements, rowCount > 0 { json.append(UInt8(ascii: ",")) }

@@ -160,7 +160,10 @@ package struct DeletedRuns: Sendable {
         from border: Key, reverse: Bool, at version: UInt64, in view: UInt64
     ) -> DeletedRun? {
         var run = DeletedRun(start: border, end: border, version: 0)
-        var index = pieces.partitionPoint { reverse ? $0.run.end < border : $0.run.end <= border }
+        // Hot path: every seek of a query. A search by elements would copy them.
+        var index = pieces.indices.partitionPoint {
+            reverse ? pieces[$0].run.end < border : pieces[$0].run.end <= border
+        }
         useCount += 1
         while pieces.indices.contains(index) {
             func continues(_ next: DeletedRun) -> Bool {

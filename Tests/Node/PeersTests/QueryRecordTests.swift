@@ -101,7 +101,7 @@ import Transactions
             .all, [2], []
         )
         (queries[1].scope.rowsAtFirst, queries[1].scope.spentLooks) = (2, 9)
-        queries[1].scope.likelyIndex = "i"
+        (queries[1].scope.likelyIndex, queries[1].scope.isOnlyStep) = ("i", true)
         (queries[8].scope.share.number, queries[8].scope.share.count) = (3, 4)
         let commands = queries.map {
             let step = QueryStep(.evaluate($0, .lines, limit: nil), over: .all)
@@ -122,7 +122,7 @@ import Transactions
         (state.count, state.number, state.carry, state.bytes) = (2, .min + 5, -1, [0])
         var full = QueryResult()
         (full.scannedCount, full.page, full.next) = (7, RowPage(rowCount: 1, bytes: [2]), Key([3]))
-        (full.looksUntilCut, full.uniqueIndex) = (0, 5)
+        (full.looksUntilCut, full.uniqueIndex, full.lastOrder) = (0, 5, [1])
         full.groups = [Group(key: [], accumulators: [Accumulator(), state])]
         full.ranges = [
             SizedRange(.all, byteCount: 0), SizedRange(.init(only: Key([1])), byteCount: 9),

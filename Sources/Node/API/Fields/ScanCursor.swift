@@ -145,7 +145,7 @@ package struct ScanCursor: Hashable, Sendable {
         delimiter = flags.contains(.hasDelimiter) ? try cursor.readPrefixed("a delimiter") : nil
         let prefixCount = try cursor.readVarint("a prefix length")
         guard prefixCount <= UInt64(start.bytes.count), delimiter?.isEmpty != true,
-            rest.start >= origin.start, rest.intersection(origin) == rest
+            origin.covers(rest)
         else {
             throw DecodeError(expected: "a position within the bounds", offset: cursor.offset)
         }

@@ -29,8 +29,11 @@ struct RowReader {
         init(_ query: CheckedQuery) {
             slots = query.columns.map { Slot(type: $0.type, source: $0.source) }
             let used = query.usedMembers
-            let plain = used.filter { query.columns[$0].path == nil }
-            members = MemberTable(plain.map { (query.columns[$0].name, $0) })
+            members = MemberTable(
+                used.compactMap {
+                    query.columns[$0].path == nil ? (query.columns[$0].name, $0) : nil
+                }
+            )
             paths = PathReader(
                 used.compactMap { place in query.columns[place].path.map { ($0, place) } })
             trimmedPaths = PathReader(

@@ -37,6 +37,7 @@ package enum QueryRecord {
         bytes.appendField(6, varint: UInt64(scope.rowsAtFirst ?? 0))
         bytes.appendField(7, varint: UInt64(scope.spentLooks))
         bytes.appendField(8, optionalBytes: scope.likelyIndex.map { Bytes($0.utf8) })
+        bytes.appendField(9, bool: scope.isOnlyStep)
     }
 
     private static func scope(_ reader: WireReader) throws(DecodeError) -> QueryScope {
@@ -52,6 +53,7 @@ package enum QueryRecord {
             case 6: scope.rowsAtFirst = max(1, try reader.count(field))
             case 7: scope.spentLooks = try reader.count(field)
             case 8: scope.likelyIndex = try reader.text(field)
+            case 9: scope.isOnlyStep = try reader.bool(field)
             default: try reader.skip(field)
             }
         }
@@ -220,6 +222,7 @@ extension QueryRecord {
             }
             bytes.appendField(22, optionalVarint: result.looksUntilCut.map { UInt64($0) })
             bytes.appendField(23, optionalVarint: result.uniqueIndex)
+            bytes.appendField(24, optionalBytes: result.lastOrder)
         }
     }
 
@@ -274,6 +277,7 @@ extension QueryRecord {
             case 21: result.failure = .indexUnusable(reason: try reader.text(field))
             case 22: result.looksUntilCut = try reader.count(field)
             case 23: result.uniqueIndex = try reader.varint(field)
+            case 24: result.lastOrder = try reader.copied(field)
             default: try reader.skip(field)
             }
         }

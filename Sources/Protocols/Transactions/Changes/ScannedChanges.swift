@@ -33,7 +33,7 @@ package struct ScannedChanges: Hashable, Sendable {
         let own = positions.query
         guard span.contains(query.from) else { return false }
         return isComplete
-            ? own.range.intersection(query.range) == query.range
+            ? own.range.covers(query.range)
             : own.range == query.range && own.through <= query.through
     }
 

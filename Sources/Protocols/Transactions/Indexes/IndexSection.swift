@@ -94,8 +94,8 @@ package struct IndexSection: Hashable, Sendable {
     }
 
     /// Where the entries of the section's own rows with exactly these cells stand.
-    package func entries(cells: Bytes, rows: KeyRange = .all) -> KeyRange {
-        let rows = rows.intersection(keys)
+    package func entries(cells: Bytes, rows: KeyRange? = nil) -> KeyRange {
+        let rows = rows?.intersection(keys) ?? keys
         return KeyRange(
             start: Key(start(cells: cells, row: rows.start)),
             end: rows.end.map { Key(start(cells: cells, row: $0)) }
@@ -103,7 +103,10 @@ package struct IndexSection: Hashable, Sendable {
     }
 
     private func start(cells: Bytes, row: Key) -> Bytes {
-        var stored = prefix + cells
+        let rowCount = VersionedSpace.storedCount(of: row.bytes)
+        var stored = Bytes(capacity: prefix.count + cells.count + rowCount)
+        stored += prefix
+        stored += cells
         VersionedSpace.append(row.bytes, to: &stored)
         return stored
     }
@@ -149,14 +152,21 @@ package struct IndexSection: Hashable, Sendable {
     package func entry(
         _ key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer
     ) throws(DecodeError) -> IndexEntry {
+        try Self.entry(key, record, after: prefix.count)
+    }
+
+    // Hot path: every entry that a query passes. A method would copy the section.
+    static func entry(
+        _ key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer, after prefixCount: Int
+    ) throws(DecodeError) -> IndexEntry {
         guard record.count == Self.recordCount,
-            case let end = prefix.count + Int(record[0]) << 8 + Int(record[1]), end < key.count
+            case let end = prefixCount + Int(record[0]) << 8 + Int(record[1]), end < key.count
         else { throw DecodeError(expected: "an entry of an index", offset: record.count) }
         // The last byte of the cells stands in for the prefix of a versioned key.
         let parts = try VersionedSpace.parts(of: .init(rebasing: key[end - 1..<key.count]))
         var row = Bytes()
         try VersionedSpace.decode(parts.prefix, into: &row)
         return IndexEntry(
-            cells: .init(rebasing: key[prefix.count..<end]), row: Key(row), version: parts.version)
+            cells: .init(rebasing: key[prefixCount..<end]), row: Key(row), version: parts.version)
     }
 }

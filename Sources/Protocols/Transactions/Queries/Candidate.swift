@@ -20,6 +20,7 @@ struct Candidate {
 
     /// Keeps the newest candidate of each row, because no other one can be visible.
     static func ascending(_ candidates: [Candidate], within keys: KeyRange) -> [Candidate] {
+        if candidates.count == 1, keys.contains(candidates[0].row) { return candidates }
         var distinct: [Candidate] = []
         for next in candidates.filter({ keys.contains($0.row) }).sorted(by: { $0.row < $1.row }) {
             if let last = distinct.last, last.row == next.row {

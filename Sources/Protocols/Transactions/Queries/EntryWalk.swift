@@ -1,5 +1,6 @@
 /// Passes the `WantedEntries` of a section, and pays for them with the credit of a `QueryScan`.
 internal import Base
+internal import QueryEngine
 internal import Storage
 
 struct EntryWalk {
@@ -113,6 +114,21 @@ struct EntryWalk {
         return walk.ending ?? .complete
     }
 
+    /// Every query evaluates the odd rows, because they may belong to its result, or fail it. Most
+    /// sections are known to have none.
+    mutating func passOddEntries(
+        of rows: KeyRange, in choice: IndexChoice, from start: Key = .least, _ visit: Visitor
+    ) throws(Interruption) -> Ending {
+        let all = choice.section.entries(cells: IndexSection.oddCells)
+        var known = ReplacedEntries(in: reader.view, at: reader.version)
+        if let end = known.skip(from: all.start), KeyRange(end: end).covers(all) {
+            return .complete
+        }
+        var odd = WantedEntries([CellRanges(only: IndexSection.oddCells)], of: rows, in: choice)
+        odd.areAllOdd = rows.covers(choice.section.keys)
+        return try pass(odd, from: start, visit)
+    }
+
     /// Reports entries whose rows a scan has found replaced.
     func report(replaced entries: KeyRange, count: Int) {
         guard let end = entries.end, !entries.isEmpty else { return }
@@ -128,11 +144,9 @@ struct EntryWalk {
         if let crowded {
             guard try look() else { return false }
             let start = VersionedSpace.key(crowded.bytes, at: reader.version)
-            let (section, visible) = (
-                walk.wanted.choice.section, KeyRange(start: start, end: crowded.prefixSuccessor)
-            )
+            let visible = KeyRange(start: start, end: crowded.prefixSuccessor)
             _ = try seek(visible, reverse: false, nil) { (_, key, record) throws(Interruption) in
-                walk.pending = try section.candidate(key, record)
+                walk.pending = try walk.wanted.choice.candidate(key, record)
                 return .stop
             }
         }
@@ -210,7 +224,7 @@ struct EntryWalk {
         walk.last.replaceSubrange(walk.last.indices, with: key)
         if walk.isDecided {
             walk.replaced.pass(cost: 1)
-        } else if case let candidate = try walk.wanted.choice.section.candidate(key, record),
+        } else if case let candidate = try walk.wanted.choice.candidate(key, record),
             candidate.version <= reader.version
         {
             guard walk.wanted.isReverse else { return try decide(candidate, key, &walk, visit) }
@@ -301,15 +315,15 @@ struct EntryWalk {
     }
 }
 
-extension IndexSection {
+extension IndexChoice {
     fileprivate func candidate(
         _ key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer
     ) throws(Interruption) -> Candidate {
         do throws(DecodeError) {
-            let entry = try entry(key, record)
+            let entry = try IndexSection.entry(key, record, after: section.prefix.count)
             return Candidate(row: entry.row, version: entry.version)
         } catch {
-            throw .storage(.corrupt("an entry of the index \(definition.name): \(error)"))
+            throw .storage(.corrupt("an entry of the index \(section.definition.name): \(error)"))
         }
     }
 }

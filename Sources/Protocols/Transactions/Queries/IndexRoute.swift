@@ -22,11 +22,12 @@ final class IndexChoice {
         of plan: IndexPlan?, in section: IndexSection, to request: KeyRange, isNamed: Bool
     ) -> Obstacle? {
         let keys = section.definition.keys
-        guard keys.intersection(request) == request else { return .otherKeys }
-        let scope = section.definition.scope(of: request.start)
+        guard keys.covers(request) else { return .otherKeys }
+        var scope = keys
         if section.definition.columns.isPerFolder {
+            scope = section.definition.scope(of: request.start)
             // The keys of the empty folder lie between all others.
-            guard scope != keys, scope.intersection(request) == request else { return .noFolder }
+            guard scope != keys, scope.covers(request) else { return .noFolder }
         }
         guard request == scope || plan?.isExact == true else { return .partOfPrefix }
         guard let plan else { return .firstColumn }
@@ -67,15 +68,6 @@ final class IndexChoice {
             window: leg.map { window(of: $0, before: cutoff) } ?? .all, at: place)
     }
 
-    /// Every query evaluates the odd rows, because they may belong to its result, or fail it.
-    func oddEntries(of rows: KeyRange, isReverse: Bool = false) -> WantedEntries {
-        var odd = WantedEntries(Self.oddCells, of: rows, in: self, isReverse: isReverse)
-        odd.areAllOdd = rows.intersection(section.keys) == section.keys
-        return odd
-    }
-
-    private static let oddCells = [CellRanges(only: IndexSection.oddCells)]
-
     func window(of leg: IndexOrder.Leg, before cutoff: Bytes?) -> KeyRange {
         plan.order?.window(of: leg, before: cutoff) { VersionedSpace.append($0, to: &$1) } ?? .all
     }
@@ -110,22 +102,23 @@ struct IndexRoute {
         through sections: [IndexSection], for query: Query, over range: KeyRange
     ) throws(QueryFailure) -> [IndexRoute] {
         let named = query.namedIndex
-        func isOther(_ section: borrowing IndexSection) -> Bool {
-            section.stage == .removing || named != nil && named != section.definition.name
+        func isOther(_ place: Int) -> Bool {
+            sections[place].stage == .removing
+                || named != nil && named != sections[place].definition.name
         }
-        let sections =
-            sections.indices.contains { isOther(sections[$0]) }
-            ? sections.filter { !isOther($0) } : sections
+        let usable =
+            sections.indices.contains(where: isOther)
+            ? sections.indices.filter { !isOther($0) }.map { sections[$0] } : sections
         func isReady(_ choice: IndexChoice) -> Bool {
-            choice.section.isComplete && choice.section.keys.intersection(range) == range
+            choice.section.isComplete && choice.section.keys.covers(range)
         }
-        let plain = choices(among: sections, for: query)
+        let plain = choices(among: usable, for: query)
         let branches = (0..<query.alternativeCount).map {
-            choices(among: sections, for: query, alternative: $0)
+            choices(among: usable, for: query, alternative: $0)
         }
         let hasUnion = !branches.isEmpty && !branches.contains(where: \.isEmpty)
         guard named == nil || !plain.isEmpty || hasUnion else {
-            throw .indexUnusable(reason: obstacle(of: sections.first, to: query))
+            throw .indexUnusable(reason: obstacle(of: usable.first, to: query))
         }
         var routes: [IndexRoute] = []
         for choice in plain where isReady(choice) {
@@ -152,7 +145,8 @@ struct IndexRoute {
         var fitting: [IndexChoice] = []
         for place in sections.indices {
             let columns = sections[place].definition.columns
-            guard let plan = IndexPlan(query, columns, alternative: alternative),
+            guard query.mentionsColumn(of: columns),
+                let plan = IndexPlan(query, columns, alternative: alternative),
                 case let section = sections[place],
                 IndexChoice.obstacle(of: plan, in: section, to: request, isNamed: isNamed) == nil
             else { continue }

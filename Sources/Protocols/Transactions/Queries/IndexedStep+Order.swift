@@ -24,11 +24,14 @@ extension IndexedStep {
                 return result
             }
         }
-        return try read(route.isOrdered ? wantedCount : .max, through: route, budget: budget)
+        let asPage = query.scope.isOnlyStep && route.plan?.givesPage == true
+        let limit = route.isOrdered ? wantedCount : .max
+        return try read(limit, through: route, budget: budget, asPage: asPage)
     }
 
+    /// - Parameter asPage: whether the rows are written at once, unless an odd one is among them.
     private mutating func read(
-        _ limit: Int, through route: IndexRoute, budget: Int?
+        _ limit: Int, through route: IndexRoute, budget: Int?, asPage: Bool = false
     ) throws(Interruption) -> QueryResult? {
         let section = route.choices[0].section
         let hasPositions =
@@ -37,9 +40,10 @@ extension IndexedStep {
             hasPositions || query.scope.position == nil
         else { return .lostPosition }
         var rows = ProposedRows(
-            evaluation: blank, foundCount: start.foundCount, readsLeft: budget ?? .max,
+            evaluation: reader.evaluation(of: query, as: format, limit: rowLimit),
+            foundCount: start.foundCount, readsLeft: budget ?? .max,
             reserve: 2 * min(limit, Self.reservedEntries / 2) / Limits.costPerSeek,
-            seen: route.plan == nil ? [] : nil)
+            seen: route.plan == nil ? [] : nil, writesPage: asPage)
         if route.isOrdered { rows.evaluation.expectOrder(limit: limit) }
         walk.allow(looks: budget.map(Self.looksInEntries))
         var ending = EntryWalk.Ending.complete
@@ -51,6 +55,9 @@ extension IndexedStep {
         var position: IndexPosition?
         switch ending {
         case .overtaken: return nil
+        case .paused where rows.writesPage && (hasPositions || rows.evaluation.isFull):
+            // Only sorted rows can be merged with those of a further step.
+            return try read(limit, through: route, budget: budget)
         case .paused(let entry) where !rows.evaluation.hasFailed:
             // A later scan could not tell which rows the index has already given.
             guard hasPositions, !walk.scan.isOverdue else { return nil }
@@ -69,9 +76,11 @@ extension IndexedStep {
         stoppingAt count: Int?
     ) throws(Interruption) -> EntryWalk.Ending {
         // Odd rows may stand anywhere in the order, so they do not count towards the limit.
-        var ending = try walk.pass(choice.oddEntries(of: range), from: start) {
+        var ending = try walk.passOddEntries(of: range, in: choice, from: start) {
             (candidate, scan) throws(Interruption) in try rows.add(candidate, by: &scan)
         }
+        rows.writesPage = rows.writesPage && rows.evaluation.matchedCount == 0
+        if rows.writesPage { rows.evaluation.expectPage() }
         for leg in choice.plan.order?.legs ?? [.forwards] {
             guard case .complete = ending else { break }
             let entries = choice.entries(of: range, leg: leg, before: rows.evaluation.cutoff)
@@ -101,6 +110,7 @@ private struct ProposedRows {
     let reserve: Int
     /// The evaluated rows, if several choices may propose the same.
     var seen: Set<Key>?
+    var writesPage: Bool
     /// The visible version of each row with replaced entries. A row that is a counter has
     /// thousands of such entries.
     var versions: [Key: Timestamp] = [:]

@@ -9,7 +9,8 @@ internal import QuerySyntax
 
 struct IndexedStep {
     let query: Query
-    let blank: QueryEvaluation
+    let format: RowFormat
+    let rowLimit: Int
     let range: KeyRange
     let reader: VersionReader
     var walk: EntryWalk
@@ -19,21 +20,23 @@ struct IndexedStep {
     static let bytesPerRow = 48
 
     init(
-        _ query: Query, _ blank: QueryEvaluation, over range: KeyRange,
+        _ query: Query, as format: RowFormat, limit: Int?, over range: KeyRange,
         through routes: [IndexRoute], by reader: VersionReader
     ) {
-        (self.query, self.blank, self.range) = (query, blank, range)
+        (self.query, self.format, rowLimit, self.range) = (query, format, limit ?? .max, range)
         (self.routes, self.reader) = (routes, reader)
         // The short read has tried them.
         if query.scope.paused != nil { self.routes.removeAll(where: \.isDoubtful) }
         let steps = query.isGrouped || query.isSorted ? Limits.stepsBesideIndex : 1
         walk = EntryWalk(
             isNamed: query.namedIndex != nil,
-            beside: QueryScan(query, blank, over: range, by: reader, steps: steps), by: reader)
+            beside: QueryScan(
+                query, as: format, limit: limit, over: range, by: reader, steps: steps),
+            by: reader)
     }
 
     /// The rows after which a walk in the order of the query may end.
-    var wantedCount: Int { query.isGrouped ? 1 : blank.rowLimit }
+    var wantedCount: Int { query.isGrouped ? 1 : rowLimit }
     /// Whether the scan has to finish the step.
     var isOvertaken: Bool { walk.scan.hasEnded || walk.scan.isOverdue }
 
@@ -144,13 +147,29 @@ struct IndexedStep {
 
         func isBetter(than other: Batch) -> Bool {
             guard isComplete, other.isComplete else {
-                return isComplete || !other.isComplete && keys.intersection(other.keys) != keys
+                return isComplete || !other.isComplete && !other.keys.covers(keys)
             }
             return candidates.count < other.candidates.count
         }
 
+        /// - Parameters:
+        ///   - count: the candidates that the batch should have in the end.
+        ///   - countMax: those after which it is cut down to them.
+        mutating func add(
+            _ candidate: Candidate, count: Int, countMax: inout Int, isReverse: Bool
+        ) -> EntryWalk.Verdict {
+            candidates.append(candidate)
+            byteCount += candidate.row.bytes.count + IndexedStep.bytesPerRow
+            let isFull = byteCount >= Limits.candidateBytes
+            guard candidates.count > countMax || isFull else { return .taken }
+            guard route.isListed else { return .refused }
+            keep(isFull ? min(count, candidates.count / 2) : count, isReverse: isReverse)
+            countMax = 2 * count
+            return .narrows(WantedEntries.encoded(keys))
+        }
+
         /// Gives up the keys from the candidate after these on.
-        mutating func keep(_ count: Int, isReverse: Bool) {
+        private mutating func keep(_ count: Int, isReverse: Bool) {
             candidates = Candidate.ascending(candidates, within: keys)
             if isReverse { candidates.reverse() }
             if candidates.count > count {
@@ -166,8 +185,8 @@ struct IndexedStep {
     /// One more row than the limit shows whether there is a next page.
     private var firstBatch: Int {
         let counts = Limits.candidatesPerRound
-        let hasLimit = query.stopsAtLimit && blank.rowLimit < counts.upperBound
-        return max(hasLimit ? blank.rowLimit + 1 : 0, counts.lowerBound)
+        let hasLimit = query.stopsAtLimit && rowLimit < counts.upperBound
+        return max(hasLimit ? rowLimit + 1 : 0, counts.lowerBound)
     }
 
     /// Collects candidates, and lets the scan skip to them. So no row is read twice.
@@ -175,7 +194,7 @@ struct IndexedStep {
         through route: IndexRoute
     ) throws(Interruption) -> QueryResult {
         let countMax = Limits.candidatesPerRound.upperBound
-        var count = query.stopsAtLimit && blank.rowLimit < countMax ? firstBatch : countMax
+        var count = query.stopsAtLimit && rowLimit < countMax ? firstBatch : countMax
         repeat {
             let allowed = route.isListed ? count : reader.limits.versionsPerQueryStep
             guard let batch = try collect(through: route, count: allowed, isRival: false) else {
@@ -194,28 +213,22 @@ struct IndexedStep {
         through route: IndexRoute, count: Int, isRival: Bool
     ) throws(Interruption) -> Batch? {
         var batch = Batch(route: route, keys: walk.scan.rest)
-        let (isListed, isReverse) = (route.isListed, walk.scan.isReverse && route.isListed)
+        let isReverse = walk.scan.isReverse && route.isListed
         var countMax = count
-        func add(_ candidate: Candidate, _: inout QueryScan) -> EntryWalk.Verdict {
-            batch.candidates.append(candidate)
-            batch.byteCount += candidate.row.bytes.count + Self.bytesPerRow
-            let isFull = batch.byteCount >= Limits.candidateBytes
-            guard batch.candidates.count > countMax || isFull else { return .taken }
-            guard isListed else { return .refused }
-            batch.keep(
-                isFull ? min(count, batch.candidates.count / 2) : count, isReverse: isReverse)
-            countMax = 2 * count
-            return .narrows(WantedEntries.encoded(batch.keys))
-        }
         walk.allow(looks: isRival ? Self.looksInEntries(for: count) : nil)
         walk.laterEntry = nil
         for choice in route.choices {
             let entries = choice.entries(of: batch.keys, isReverse: isReverse)
-            guard case .complete = try walk.pass(entries, add) else { return nil }
-            batch.laterEntry = walk.laterEntry
-            guard case .complete = try walk.pass(choice.oddEntries(of: batch.keys), add) else {
-                return nil
+            let ordinary = try walk.pass(entries) { candidate, _ in
+                batch.add(candidate, count: count, countMax: &countMax, isReverse: isReverse)
             }
+            guard case .complete = ordinary else { return nil }
+            batch.laterEntry = walk.laterEntry
+            let keys = batch.keys
+            let odd = try walk.passOddEntries(of: keys, in: choice) { candidate, _ in
+                batch.add(candidate, count: count, countMax: &countMax, isReverse: isReverse)
+            }
+            guard case .complete = odd else { return nil }
         }
         return batch
     }

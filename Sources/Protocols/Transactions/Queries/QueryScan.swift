@@ -42,13 +42,17 @@ struct QueryScan {
     private static let sliceRecordsMin = 2 * Limits.recordsPerDeletedRun
 
     init(
-        _ query: Query, _ blank: QueryEvaluation, over range: KeyRange, by reader: VersionReader,
-        steps: Int = 1
+        _ query: Query, as format: RowFormat, limit: Int?, over range: KeyRange,
+        by reader: VersionReader, steps: Int = 1
     ) {
         (self.reader, self.range) = (reader, range)
-        evaluation = query.scope.paused?.evaluation ?? blank
-        progress = query.scope.paused?.progress ?? ScanProgress(rest: range)
-        if query.scope.paused == nil { progress.extraLooks = query.scope.spentLooks }
+        if let paused = query.scope.paused {
+            (evaluation, progress) = (paused.evaluation, paused.progress)
+        } else {
+            evaluation = reader.evaluation(of: query, as: format, limit: limit)
+            progress = ScanProgress(rest: range)
+            progress.extraLooks = query.scope.spentLooks
+        }
         mayRecall = !query.isGrouped || !query.isSorted
         costLeft = steps * reader.limits.versionsPerQueryStep
     }
@@ -209,7 +213,7 @@ struct QueryScan {
         var left = Candidate.ascending(candidates, within: next.intersection(rest))[...]
         if isReverse { left.reverse() }
         // No scan follows the last candidates of a step, so they may use its seek.
-        let reserve = next.intersection(rest) == rest ? 1 : 0
+        let reserve = next.covers(rest) ? 1 : 0
         if reserve > 0, left.count > credit,
             evaluation.matchedCount + left.count < evaluation.rowLimit
         {

@@ -28,13 +28,15 @@ extension VersionReader {
         return value
     }
 
+    func evaluation(of query: Query, as format: RowFormat, limit: Int?) -> QueryEvaluation {
+        QueryEvaluation(query, as: format, limit: limit, outputLimit: limits.bytesPerPage)
+    }
+
     private func evaluate(
         _ query: Query, as format: RowFormat, limit: Int?, over range: KeyRange
     ) throws(Interruption) -> QueryResult {
-        let evaluation = QueryEvaluation(
-            query, as: format, limit: limit, outputLimit: limits.bytesPerPage)
         if let keys = query.listedKeys {
-            var scan = QueryScan(query, evaluation, over: range, by: self)
+            var scan = QueryScan(query, as: format, limit: limit, over: range, by: self)
             try scan.read(keys.map { Candidate(row: $0, version: .newest) }, of: range)
             return try scan.finish()
         }
@@ -47,12 +49,13 @@ extension VersionReader {
             return result
         }
         if !routes.isEmpty {
-            var step = IndexedStep(query, evaluation, over: range, through: routes, by: self)
+            var step = IndexedStep(
+                query, as: format, limit: limit, over: range, through: routes, by: self)
             return try step.run()
         }
         guard query.scope.position == nil else { return .lostPosition }
         guard tier == .disk, !limits.isShortRead else { throw .ruling(.notCached) }
-        var scan = QueryScan(query, evaluation, over: range, by: self)
+        var scan = QueryScan(query, as: format, limit: limit, over: range, by: self)
         return try scan.finish()
     }
 

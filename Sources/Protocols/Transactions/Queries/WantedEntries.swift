@@ -18,6 +18,9 @@ struct WantedEntries {
     /// Whether every entry within the `span` is wanted.
     private var isContiguous: Bool
 
+    /// Room for the cells and the row of a border, so that it seldom has to grow.
+    private static let usualBorderBytes = 64
+
     /// - Parameter place: that of the window; nil for the column of the row.
     init(
         _ cells: [CellRanges], of rows: KeyRange, in choice: IndexChoice, isReverse: Bool = false,
@@ -106,27 +109,27 @@ struct WantedEntries {
 
     /// The start or the end of the entries that follow a stem with one range of a column.
     private func border(after stem: Bytes, _ place: Int, _ index: Int, isEnd: Bool) -> Key {
-        func edge(of range: KeyRange) -> Key {
+        func edge(of range: KeyRange, after stem: consuming Bytes) -> Key {
             guard let bound = isEnd ? range.end : range.start else {
-                return Key(stem).prefixSuccessor ?? Key(stem)
+                let whole = Key(stem)
+                return whole.prefixSuccessor ?? whole
             }
-            return Key(joined(stem, bound))
+            stem += bound.bytes
+            return Key(stem)
         }
-        let range = columns[place].ranges[index]
-        let own =
-            columns[place].isListed
-            ? border(
-                after: joined(stem, range.start), place + 1,
-                isEnd ? columns[place + 1].ranges.count - 1 : 0, isEnd: isEnd) : edge(of: range)
-        guard place == windowPlace, window != .all else { return own }
-        return isEnd ? min(own, edge(of: window)) : max(own, edge(of: window))
-    }
-
-    private func joined(_ stem: Bytes, _ rest: Key) -> Bytes {
-        var bytes = Bytes(capacity: stem.count + rest.bytes.count)
+        var bytes = Bytes(capacity: stem.count + Self.usualBorderBytes)
         bytes += stem
-        bytes += rest.bytes
-        return bytes
+        var (place, index, limit) = (place, index, Key?.none)
+        // The last column is not listed.
+        while true {
+            if place == windowPlace, window != .all { limit = edge(of: window, after: bytes) }
+            guard columns[place].isListed else { break }
+            bytes += columns[place].ranges[index].start.bytes
+            place += 1
+            index = isEnd ? columns[place].ranges.count - 1 : 0
+        }
+        let own = edge(of: columns[place].ranges[index], after: consume bytes)
+        return limit.map { isEnd ? min(own, $0) : max(own, $0) } ?? own
     }
 
     /// The first range, in the direction of the walk, that these bytes have not passed.

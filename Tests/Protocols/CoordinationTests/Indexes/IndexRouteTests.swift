@@ -1,6 +1,7 @@
 // The forms of queries that an index serves, the choice among several, and replaced entries.
 import Base
 import QueryEngine
+import QuerySyntax
 import Storage
 import Testing
 import Transactions
@@ -76,6 +77,25 @@ struct IndexRouteTests {
         #expect(try work("a.eq.1 n.lt.40 aggregates=count", in: &table) < 70)
         #expect(try work("t.eq.7 order_by=n", limit: 5, in: &table) < 150)
         #expect(try work("a.eq.1 order_by=n", limit: 5, in: &table) < 100)
+    }
+
+    @Test func theOnlyStepWritesThePageUnlessItHasToMergeRows() throws {
+        var table = try Self.table("n")
+        var query = try IndexedTable.query("order_by=n invalid=null", index: "n")
+        (query.scope.origin, query.scope.isOnlyStep) = (IndexedTable.keys, true)
+        func writtenRows() throws -> Int? {
+            let indexed = try table.answer("order_by=n invalid=null", limit: 5, pages: 3)
+            let scanned = try table.answer(
+                "order_by=n invalid=null", limit: 15, index: QueryText.noIndex)
+            #expect(indexed.rows == scanned.rows && scanned.rows.count == 15)
+            return try table.step(query, limit: 5)?.page.rowCount
+        }
+        #expect(try writtenRows() == 5)
+        table.limits.bytesPerPage = 100
+        #expect(try writtenRows() == 0)
+        table.limits = RuleLimits()
+        table.write(5, #"{"n":"odd"}"#)
+        #expect(try writtenRows() == 0)
     }
 
     @Test func eachRegionReadsOnlyItsShareOfAPage() throws {

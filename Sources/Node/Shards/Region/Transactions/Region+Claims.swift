@@ -47,7 +47,7 @@ extension Region {
             // A split during the search has taken the locks of its keys away.
             var searched = probe.claims.keys
             searched.end = report.rest?.start ?? searched.end
-            let isOwn = searched.intersection(range.keys.versioned) == searched
+            let isOwn = range.keys.versioned.covers(searched)
             outcome = isOwn || report.refused != nil ? .probed(report) : .undecided
         }
         answerUnchanged(write, .commitStep(outcome), at: now, on: &shard)

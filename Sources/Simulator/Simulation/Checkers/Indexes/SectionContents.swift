@@ -18,7 +18,7 @@ package enum SectionContents {
         }
         if let stray { return "no section has the entry \(Key(stray.key).shown)" }
         for section in sections.all where section.stage != .removing {
-            guard section.keys.intersection(keys) == section.keys else {
+            guard keys.covers(section.keys) else {
                 return "\(section.shown) exceeds its region"
             }
             let own = entries.filter { $0.key.starts(with: section.prefix) }

@@ -56,7 +56,7 @@ package struct RegionCoverage {
         for operation in batch.operations {
             let written = batch.range(of: operation)
             let isOwn = spans.contains {
-                $0.family == operation.family && $0.range.intersection(written) == written
+                $0.family == operation.family && $0.range.covers(written)
             }
             if !isOwn { return "\(region.shown) writes \(written.shown)" }
         }
