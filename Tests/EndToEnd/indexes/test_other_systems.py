@@ -138,3 +138,90 @@ def test_a_transaction_that_is_older_than_the_index_maintains_it(node):
     node.succeed("POST", f"/v1/txns/{first}/commit")
     assert node.send("POST", f"/v1/txns/{second}/commit").code == "unique_violation"
     assert keys(node, table(v="int64"), {"op": "eq", "value": "3"}) == "a"
+
+
+LIVE = {"where": [{"name": "w", "type": "int64", "op": "eq", "value": "1"}], "unique": True}
+IS_LIVE = {"column": "w", "op": "eq", "value": "1"}
+PAIRS = table(v="int64", w="int64")
+
+
+def results(node, query, index="i"):
+    """The rows of all pages, on which the index and a scan must agree."""
+
+    def read(name):
+        pages = [node.succeed("POST", "/v1/query", query | {"index": name})]
+        while (cursor := pages[-1].get("next_cursor")) and len(pages) < 100:
+            more = {"index": name, "cursor": cursor}
+            pages.append(node.succeed("POST", "/v1/query", query | more))
+        return [tuple(row.values()) for page in pages for row in page["rows"]]
+
+    found = read(index)
+    assert found == read("none")
+    return found
+
+
+def test_a_row_claims_its_value_while_it_meets_the_condition(node):
+    declare(node, table(v="int64") | LIVE, "i")
+    # cockroachdb/cockroach#52603
+    store(node, a={"v": 1, "w": 1}, z={"v": 1, "w": 0})
+    # FirebirdSQL/firebird#8084
+    assert put(node, "z", {"v": 1, "w": 1}) == "unique_violation"
+    # yugabyte/yugabyte-db#4939
+    store(node, a={"v": 1, "w": 0})
+    assert keys(node, PAIRS, {"op": "eq", "value": "1"}, IS_LIVE) == ""
+    store(node, z={"v": 1, "w": 1})
+    assert keys(node, PAIRS, {"op": "eq", "value": "1"}, IS_LIVE) == "z"
+    # pingcap/tidb#70267
+    lookup = PAIRS | {"where": [{"column": "v", "op": "eq", "value": "1"}]}
+    assert results(node, lookup, None) == [(1, 0), (1, 1)]
+
+
+def test_two_indexes_with_conditions_both_follow_an_update(node):
+    """cockroachdb/cockroach#74385"""
+    declare(node, table(v="int64") | LIVE, "i")
+    declare(node, table(x="int64") | LIVE, "other")
+    for v in 1, 2:
+        store(node, a={"v": v, "w": 1, "x": 7})
+    query = table(v="int64", w="int64", x="int64") | {"where": [IS_LIVE]}
+    assert results(node, query, "i") == results(node, query, "other") == [(2, 1, 7)]
+    remove(node, "other")
+
+
+def test_a_condition_on_the_last_column_finds_rows_behind_a_null(node):
+    """orioledb/orioledb#1069"""
+    triples = table(v="int64", w="int64", x="int64")
+    declare(node, triples, "i")
+    store(node, a={"v": 2, "w": 1, "x": 1}, b={"v": 2, "x": 9}, c={"v": 3, "w": 1, "x": 8}, z={})
+    where = [{"column": "v", "op": "ge", "value": "0"}, {"column": "x", "op": "gt", "value": "5"}]
+    assert results(node, triples | {"where": where}) == [(2, None, 9), (3, 1, 8)]
+
+
+@pytest.mark.parametrize("is_descending", [False, True])
+def test_extremes_and_pages_in_both_directions_pass_nulls(node, is_descending):
+    columns = [PAIRS["columns"][0], PAIRS["columns"][1] | {"descending": is_descending}]
+    declare(node, PAIRS | {"columns": columns}, "i")
+    store(node, a={"v": 5}, b={"v": 5, "w": 2}, c={"v": 5, "w": -5}, y={"v": 5}, z={"v": 5, "w": 2})
+    fixed = PAIRS | {"where": [{"column": "v", "op": "eq", "value": "5"}]}
+    least, greatest = ({"aggregates": [{"op": op, "column": "w"}]} for op in ("min", "max"))
+    # CUBRID/cubrid#7460
+    assert results(node, fixed | least) + results(node, fixed | greatest) == [(-5,), (2,)]
+    # cockroachdb/cockroach#15725
+    assert results(node, fixed | least | {"group_by": ["w"]}) == [(-5, -5), (2, 2), (None, None)]
+    # dolthub/doltlite#2109
+    below = {"where": [*fixed["where"], {"column": "w", "op": "lt", "value": "-5"}]}
+    assert results(node, fixed | below | greatest) == [(None,)]
+    # orientechnologies/orientdb#10807 and ExtendDB/extenddb#362
+    pages = {"order_by": [{"column": "w", "descending": True}], "limit": 1, "paged": True}
+    found = results(node, fixed | pages | {"select": ["_key"]})
+    assert "".join(key[-1] for (key,) in found) == "bzcay"
+
+
+def test_a_row_that_meets_two_alternatives_comes_once(node):
+    """jsayol/FireSQL#3"""
+    declare(node, table(v="int64"), "i")
+    declare(node, table(w="int64"), "other")
+    store(node, a={"v": 1, "w": 1}, b={"v": 1, "w": 0}, c={"v": 0, "w": 0}, z={"v": 0, "w": 1})
+    query = PAIRS | {"where_any": [IS_LIVE, IS_LIVE | {"column": "v"}]}
+    assert results(node, query, None) == [(1, 1), (1, 0), (0, 1)]
+    assert results(node, query | {"aggregates": [{"op": "count"}]}, None) == [(3,)]
+    remove(node, "other")
