@@ -2,7 +2,6 @@
 
 import os
 import subprocess
-from pathlib import Path
 
 import pytest
 from archives import Archive, await_event, stop
@@ -15,13 +14,6 @@ pytestmark = pytest.mark.skipif(not EARLIER, reason="MARTLET_LEVEL_11_PROGRAM na
 TIMES = {"columns": [{"name": "at", "type": "timestamp_ns"}]}
 
 
-def restart(cluster: Cluster, node: Node, program: str | Path) -> None:
-    node.stop()
-    node.program = program
-    cluster.start([node])
-    cluster.wait_until_settled()
-
-
 def test_they_wait_for_the_last_upgrade(tmp_path):
     with Cluster(folder=tmp_path) as cluster:
         cluster.program = EARLIER
@@ -30,7 +22,7 @@ def test_they_wait_for_the_last_upgrade(tmp_path):
         new, other, old = cluster
         add_users(old, a="ada")
         for node in new, other:
-            restart(cluster, node, PROGRAM)
+            cluster.restart(node, PROGRAM)
         for leader in other, old:
             cluster.transfer_leader("1", leader.id)
             for definition in LIVE, EMAIL | {"per_folder": True}, EMAIL | TIMES:
@@ -50,7 +42,7 @@ def test_they_wait_for_the_last_upgrade(tmp_path):
         assert not any(has_format(node, "index_scopes") for node in cluster)
         assert not old.metric("martlet_peer_refused_total", "malformed", is_optional=True)
 
-        restart(cluster, old, PROGRAM)
+        cluster.restart(old, PROGRAM)
         assert declare(new, LIVE, "live")["state"] == "ready"
         assert all(has_format(node, "index_scopes") for node in cluster)
         joining = cluster.new_node()

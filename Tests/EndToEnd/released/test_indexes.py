@@ -13,13 +13,6 @@ EARLIER = os.environ.get("MARTLET_LEVEL_10_PROGRAM")
 pytestmark = pytest.mark.skipif(not EARLIER, reason="MARTLET_LEVEL_10_PROGRAM names no program")
 
 
-def restart(cluster, node, program):
-    node.stop()
-    node.program = program
-    cluster.start([node])
-    cluster.wait_until_settled()
-
-
 def test_the_first_index_waits_for_the_last_upgrade(tmp_path):
     with Cluster(folder=tmp_path) as cluster:
         cluster.program = EARLIER
@@ -29,7 +22,7 @@ def test_the_first_index_waits_for_the_last_upgrade(tmp_path):
         new, other, old = cluster
         add_users(old, a="ada", z="zoe")
         for node in new, other:
-            restart(cluster, node, PROGRAM)
+            cluster.restart(node, PROGRAM)
         for leader in old, other:
             cluster.transfer_leader("1", leader.id)
             refusal = new.send("PUT", "/v1/indexes/email", UNIQUE)
@@ -37,7 +30,7 @@ def test_the_first_index_waits_for_the_last_upgrade(tmp_path):
             assert "indexes" not in header(backup(new))
         assert not any(map(has_format, cluster))
         assert not old.metric("martlet_peer_refused_total", "malformed", is_optional=True)
-        restart(cluster, old, PROGRAM)
+        cluster.restart(old, PROGRAM)
         assert declare(new, UNIQUE)["state"] == "ready" and holders(old, "zoe") == ["users/z"]
 
         joining = cluster.new_node()

@@ -41,13 +41,6 @@ def feature(request, issuer):
     return Feature(request.param, os.environ[variable], title, terms | {"rights": rights})
 
 
-def restart(cluster, node, program):
-    node.stop()
-    node.program = program
-    cluster.start([node])
-    cluster.wait_until_settled()
-
-
 def test_earlier_programs_and_such_tokens_exclude_each_other(tmp_path, issuer, feature):
     with Cluster(replicas=3, tokens=True, folder=tmp_path) as cluster:
         cluster.program = feature.earlier_program
@@ -59,7 +52,7 @@ def test_earlier_programs_and_such_tokens_exclude_each_other(tmp_path, issuer, f
             return node.send("PUT", "/v1/tokens/users", feature.terms)
 
         for node in new, other:
-            restart(cluster, node, PROGRAM)
+            cluster.restart(node, PROGRAM)
         for leader in old, other:
             cluster.transfer_leader("1", leader.id)
             refusal = put(new)
@@ -69,13 +62,13 @@ def test_earlier_programs_and_such_tokens_exclude_each_other(tmp_path, issuer, f
         assert put(new).status == 409
         assert not any(map(feature.is_on, cluster))
 
-        restart(cluster, old, PROGRAM)
+        cluster.restart(old, PROGRAM)
         created = until(lambda: (answer := put(new)).status == 201 and answer.json(), "the token")
         await_status(old, created.get("secret") or issuer.sign("u"), "GET /v1/token", 200)
         until(lambda: all(map(feature.is_on, cluster)), "the format of all stores")
         old.stop()
         assert "data_newer_format" in feature.refusal_of_earlier_program(old)
-        restart(cluster, old, PROGRAM)
+        cluster.restart(old, PROGRAM)
         joining = cluster.new_node()
         joining.launch()
         until(lambda: feature.title in joining.log_tail(), "the refusal of a new store")
@@ -85,7 +78,7 @@ def test_earlier_programs_and_such_tokens_exclude_each_other(tmp_path, issuer, f
         until(lambda: not any(map(feature.is_on, [new, other, old])), "the earlier format")
         until(joining.is_ready, "the admission of the new store")
         cluster.admit([joining])
-        restart(cluster, old, feature.earlier_program)
+        cluster.restart(old, feature.earlier_program)
         cluster.transfer_leader("1", old.id)
         secret = new.succeed("PUT", "/v1/tokens/app", {"role": "monitor"})["secret"]
         await_status(joining, secret, "GET /v1/token", 200)
