@@ -897,6 +897,7 @@ paths:
         - { $ref: '#/components/parameters/OrKeyBase64' }
         - { $ref: '#/components/parameters/OrPrefix' }
         - { $ref: '#/components/parameters/OrPrefixBase64' }
+        - { $ref: '#/components/parameters/Matching' }
       responses:
         '200':
           description: The events, until the client leaves or a problem occurs. The schema is that of the data of one.
@@ -935,6 +936,7 @@ paths:
         - { $ref: '#/components/parameters/OrKeyBase64' }
         - { $ref: '#/components/parameters/OrPrefix' }
         - { $ref: '#/components/parameters/OrPrefixBase64' }
+        - { $ref: '#/components/parameters/Matching' }
       responses:
         '200':
           description: The commits, or none after the wait.
@@ -3302,6 +3304,14 @@ components:
       in: query
       description: Add the value that each change replaces; false by default.
       schema: { type: boolean }
+    Matching:
+      name: matching
+      in: query
+      description: |
+        A JSON object with the `columns`, `where` and `where_any` of a query, in at most 1024 bytes.
+        The node may then leave out commits in which no row meets these conditions, before or after
+        its change.
+      schema: { type: string }
     Initial:
       name: initial
       in: query

@@ -36,6 +36,8 @@ extension Client {
         public struct AsyncIterator: AsyncIteratorProtocol {
             private let query: FollowedQuery
             private var followed = FollowedRows()
+            /// That of the last run.
+            private var text = QueryText()
 
             init(_ query: FollowedQuery) { self.query = query }
 
@@ -44,11 +46,12 @@ extension Client {
                 while true {
                     if let version = followed.version {
                         try await Task.sleep(until: followed.pauseEnd)
-                        try await query.waitForCommit(after: version)
+                        try await waitForCommit(after: version)
                     }
                     do {
                         let start = ContinuousClock.now
-                        let pages = try await query.run()
+                        text = try await query.client.queryText(of: query.arguments, at: nil)
+                        let pages = try await query.run(text)
                         if let new = followed.note(pages, after: .now - start, at: .now) {
                             return new
                         }
@@ -61,10 +64,22 @@ extension Client {
                     }
                 }
             }
+
+            private mutating func waitForCommit(after version: Version) async throws {
+                var commits = Watch(
+                    since: version, pool: query.client.pool,
+                    query: query.arguments.keys.parameters + followed.parametersOfWatch(for: text),
+                    yieldsProgress: false, initialEntries: nil
+                ).makeAsyncIterator()
+                do {
+                    _ = try await commits.next()
+                } catch let error as MartletError {
+                    guard followed.overcomes(error.code) else { throw error }
+                }
+            }
         }
 
-        private func run() async throws -> [RowPage] {
-            let text = try await client.queryText(of: arguments, at: nil)
+        private func run(_ text: QueryText) async throws -> [RowPage] {
             var (pages, rest) = ([RowPage](), limit)
             repeat {
                 let page = try await client.rows(
@@ -73,19 +88,6 @@ extension Client {
                 rest = rest.map { $0 - page.rows.count }
             } while pages.last?.cursor != nil && rest != 0
             return pages
-        }
-
-        private func waitForCommit(after version: Version) async throws {
-            let query = arguments.keys.parameters + ["keys_only=true"]
-            var commits = Watch(
-                since: version, pool: client.pool, query: query, yieldsProgress: false,
-                initialEntries: nil
-            ).makeAsyncIterator()
-            do {
-                _ = try await commits.next()
-            } catch let error as MartletError where FollowedRows.gapCodes.contains(error.code) {
-                return
-            }
         }
     }
 }

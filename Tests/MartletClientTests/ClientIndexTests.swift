@@ -1,5 +1,6 @@
 // Declared indexes, pages of sorted rows, and followed queries.
 import MartletClient
+import QuerySyntax
 import Testing
 
 @Suite struct ClientIndexTests {
@@ -64,13 +65,30 @@ import Testing
 
     @Test func aFollowedQueryYieldsEachNewResult() async throws {
         try await withNode { db, _ in
-            var results = db.follow("p/", columns: "n:int64").makeAsyncIterator()
+            var results = db.follow("p/", columns: "n:int64", where: [.column("n", in: [1])])
+                .makeAsyncIterator()
             var result = try await results.next()
             #expect(result?.rows.isEmpty == true)
             try await db.put("p/1", ["n": 1])
             result = try await results.next()
             #expect(result?.rows.map(\.text) == [#"{"n":1}"#])
         }
+    }
+
+    @Test func aWatchGetsShortConditionsUntilANodeRefusesThem() throws {
+        var (followed, text) = (FollowedRows(), QueryText())
+        func hasConditions() -> Bool {
+            followed.parametersOfWatch(for: text).contains { $0.hasPrefix("matching=") }
+        }
+        try text.add(columns: "n:int64,t:text".keyBytes)
+        #expect(!hasConditions())
+        try text.add(condition: "n.eq.1".keyBytes)
+        #expect(hasConditions())
+        try text.add(condition: ("t.eq." + String(repeating: "x", count: 1_000)).keyBytes)
+        #expect(!hasConditions())
+        text.conditions.removeLast()
+        let outcomes = [1, 2].map { _ in followed.overcomes("unknown_parameter") }
+        #expect(outcomes == [true, false] && !hasConditions())
     }
 
     @Test func equalRowsAreSkippedAndOneSlowRunKeepsThePace() throws {

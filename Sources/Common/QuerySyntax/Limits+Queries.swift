@@ -13,6 +13,8 @@ extension Limits {
     /// Maximum number of constants in all conditions, and their size. Every step carries them.
     package static let constantsPerQuery = 10_000
     package static let constantBytesPerQuery = 1 << 20
+    /// Maximum size of the conditions that a watch keeps. A URL may need three times as much.
+    package static let matchingBytes = 1 << 10
     /// Maximum number of groups, and the memory of their keys and aggregates. A gateway merges them
     /// on its event loop.
     package static let groupsPerQuery = 10_000

@@ -1,8 +1,10 @@
 // Keeps the result of a query current.
 //
-// After each run and its pause, a new watch waits for the first later commit. A watch that stayed
-// open would have to deliver every commit of a busy range, although one run covers them all.
+// After each run and its pause, a new watch waits for the first later commit that may change the
+// result. A watch that stayed open would have to deliver every commit of a busy range, although
+// one run covers them all.
 import { Decimal } from "./json.js";
+import { queryFields } from "./queries.js";
 import { Reads } from "./reads.js";
 import { KeyRange } from "./values.js";
 import { now, sleep } from "./waiting.js";
@@ -14,6 +16,20 @@ const PAUSE_PER_RUN = 4;
 const PAUSE_SECONDS_MIN = 0.1;
 /** The failures of a watch after which a run at the present version catches up. */
 const GAP_CODES = ["history_lost", "snapshot_expired", "answer_too_large"];
+/** A watch refuses longer conditions. */
+const MATCHING_BYTES_MAX = 1024;
+
+/**
+ * The conditions of a query for a watch, unless it has none or too many.
+ * @param {import("./queries.js").QueryOptions} query
+ */
+function matchingOf(query) {
+  const { columns, where, where_any } = queryFields(query);
+  const used = new Set([...where ?? [], ...where_any ?? []].map((each) => each.column));
+  const text = JSON.stringify(
+    { columns: columns.filter((each) => used.has(each.name)), where, where_any });
+  return used.size && new Blob([text]).size <= MATCHING_BYTES_MAX ? text : undefined;
+}
 
 /**
  * Lets `JSON.stringify` keep all digits.
@@ -29,6 +45,7 @@ function exactly(name, value) {
  */
 export async function* follow(transport, keys, options) {
   const [{ signal, timeout }, range] = [options, KeyRange.of(keys)];
+  let matching = matchingOf(options);
   for (let shown, seconds = Infinity; !signal?.aborted;) {
     const began = now();
     const result = await new Reads(transport, options).wholeResult(range, options)
@@ -45,10 +62,13 @@ export async function* follow(transport, keys, options) {
     await sleep(Math.max(pauseEnd - now(), 0), signal);
     if (!result) continue;
     shown = text;
-    const watch = new Follower(transport, keys, { since, keysOnly: true, signal, timeout });
+    const watch = new Follower(
+      transport, keys, { since, keysOnly: true, signal, timeout }, matching);
     const commits = watch[Symbol.asyncIterator]();
     await commits.next().then(() => commits.return(), (error) => {
-      if (!GAP_CODES.includes(error?.code)) throw error;
+      // A node of an earlier release does not know the parameter.
+      if (matching && error?.code === "unknown_parameter") matching = undefined;
+      else if (!GAP_CODES.includes(error?.code)) throw error;
     });
   }
 }

@@ -70,13 +70,14 @@ export class Follower {
   /**
    * @param {Transport} transport @param {unknown} keys
    * @param {WatchOptions & CallOptions} options
+   * @param {string} [matching] The conditions of a followed query.
    */
-  constructor(transport, keys, options) {
+  constructor(transport, keys, options, matching) {
     const { since, initial, previous, keysOnly } = options;
     need(!initial || since === undefined, "Give since or initial, but not both.");
     this.#transport = transport;
     this.#watched = watchedOf(keys);
-    this.#query = { ...this.#watched.fields, previous, keys_only: keysOnly };
+    this.#query = { ...this.#watched.fields, previous, keys_only: keysOnly, matching };
     this.#options = options;
     this.version = optionalVersion(since, "since");
   }

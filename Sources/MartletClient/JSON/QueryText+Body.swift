@@ -29,7 +29,18 @@ extension QueryText {
         return json.bytes
     }
 
-    private func write(to json: inout JSONWriter) {
+    /// Its conditions for a watch; nil if it has none, or too many.
+    var matching: String? {
+        let used = Set((conditions + alternatives).map(\.column))
+        var json = JSONWriter()
+        json.beginObject()
+        writeConditions(on: columns.filter { used.contains($0.name) }, to: &json)
+        json.endObject()
+        guard !used.isEmpty, json.bytes.count <= Limits.matchingBytes else { return nil }
+        return String(decoding: json.bytes, as: UTF8.self)
+    }
+
+    private func writeConditions(on columns: [Column], to json: inout JSONWriter) {
         json.list("columns", columns) { json, column in
             json.beginObject()
             json.member("name", column.name)
@@ -37,10 +48,14 @@ extension QueryText {
             if let path = column.path { json.member("path", path) }
             json.endObject()
         }
-        if let selection { json.list("select", selection) { $0.string($1) } }
         json.conditions("where", conditions)
-        // Earlier releases know neither of these lists, and refuse them even if they are empty.
+        // Earlier releases refuse this list and `order_by`, even if they are empty.
         if !alternatives.isEmpty { json.conditions("where_any", alternatives) }
+    }
+
+    private func write(to json: inout JSONWriter) {
+        writeConditions(on: columns, to: &json)
+        if let selection { json.list("select", selection) { $0.string($1) } }
         if !order.isEmpty {
             json.list("order_by", order) { json, term in
                 json.beginObject()

@@ -1,7 +1,10 @@
 /// Decides when a followed query runs again, and which of its results are new.
 ///
-/// After each run and its pause, a new watch waits for the first later commit. A watch that stayed
-/// open would have to deliver every commit of a busy range, although one run covers them all.
+/// After each run and its pause, a new watch waits for the first later commit that may change the
+/// result. A watch that stayed open would have to deliver every commit of a busy range, although
+/// one run covers them all.
+internal import Base
+package import QuerySyntax
 
 package struct FollowedRows {
     /// The version of the last run; nil before the first one.
@@ -10,18 +13,32 @@ package struct FollowedRows {
     package private(set) var pauseEnd = ContinuousClock.now
     private var rows: [[UInt8]]?
     private var lastDuration: Duration?
+    /// False once a node of an earlier release has refused the parameter `matching`.
+    private var namesConditions = true
 
     /// The failures of a watch or a run after which a run at the present version catches up.
     package static let lostHistoryCodes = ["history_lost", "snapshot_expired"]
     /// The failures of a watch after which a run catches up: lost history, or a commit that is too
     /// large for an event.
-    package static let gapCodes = lostHistoryCodes + ["answer_too_large"]
+    private static let gapCodes = lostHistoryCodes + ["answer_too_large"]
     /// With this factor, a followed query keeps the nodes busy for at most a fifth of the time.
     private static let pausePerRun = 4
     /// People do not notice faster updates.
     private static let pauseMin = Duration.milliseconds(100)
 
     package init() {}
+
+    /// The parameters of the watch for a query, apart from its keys.
+    package func parametersOfWatch(for text: QueryText) -> [String] {
+        let matching = namesConditions ? text.matching : nil
+        return ["keys_only=true", parameter("matching", matching)]
+    }
+
+    /// Takes the failure of that watch, and returns whether another run gets past it.
+    package mutating func overcomes(_ code: String) -> Bool {
+        Self.gapCodes.contains(code)
+            || code == "unknown_parameter" && exchange(&namesConditions, with: false)
+    }
 
     /// Takes the pages of a run, and returns its result if that differs from the last one.
     package mutating func note(

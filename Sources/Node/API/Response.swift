@@ -144,8 +144,11 @@ package struct Response: Hashable, Sendable {
 
     package mutating func set(_ name: ResponseHeaderName, _ value: Bytes) {
         invariant(!name.isProperty, "a field that is a property is sent once, for the property")
+        if headers.isEmpty { headers.reserveCapacity(Self.usualFieldCount) }
         headers.append(Field(name: name, value: value))
     }
+
+    private static let usualFieldCount = 4
 
     /// Replaces the body by a coded form.
     package mutating func encode(_ coded: Bytes, as coding: String) {

@@ -1,7 +1,8 @@
 """Keeps the result of a query current.
 
-After each run and its pause, a long poll waits for the first later commit. A watch that stayed open
-would have to deliver every commit of a busy range, although one run covers them all.
+After each run and its pause, a long poll waits for the first later commit that may change the
+result. A watch that stayed open would have to deliver every commit of a busy range, although one
+run covers them all.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ import time
 from dataclasses import dataclass, replace
 from typing import Final
 
-from ._errors import SnapshotExpired, TooLarge
+from ._errors import InvalidRequest, SnapshotExpired, TooLarge
 from ._queries import Query
 from ._reads import Reads
 from ._request import Request
@@ -46,6 +47,7 @@ class Runs:
         self._stop = Stop()
         self._reads = replace(reads, runtime=reads.runtime.until(self._stop))
         self._keys, self._query, self._limit = keys, query, limit
+        self._matching = query.matching()
         #: The last rows are current up to this version. It is None while a run is due.
         self._current: int | None = None
         #: The last rows as text. The caller may change the rows themselves, and True equals 1.
@@ -79,7 +81,8 @@ class Runs:
         if (pause := self._pause_end - time.monotonic()) > 0:
             await self._reads.runtime.sleep(pause)
         while self._current is not None:
-            query = {**self._keys.fields, "keys_only": "true", "since": self._current}
+            query = {**self._keys.fields, **self._matching, "keys_only": "true"}
+            query["since"] = self._current
             request = Request.long_poll("/v1/changes", query, WAIT_SECONDS_MAX)
             try:
                 response = await self._reads.send(request)
@@ -87,6 +90,11 @@ class Runs:
             except (SnapshotExpired, TooLarge):
                 # The commits are unknown, and a run at the present version catches up.
                 self._current = None
+            except InvalidRequest as error:
+                # A node of an earlier release does not know the parameter.
+                if error.code != "unknown_parameter" or not self._matching:
+                    raise
+                self._matching = {}
 
     async def _run(self) -> QueryResult | None:
         began = time.monotonic()

@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
 from decimal import Decimal
-from typing import TypeVar
+from typing import Final, TypeVar
 
 from ._values import Json, KeyRange, to_flag
 
@@ -20,6 +20,8 @@ from ._values import Json, KeyRange, to_flag
 Condition = Sequence[object]
 
 _T = TypeVar("_T")
+#: A watch refuses longer conditions.
+MATCHING_BYTES_MAX: Final = 1024
 
 
 @dataclass(frozen=True)
@@ -37,6 +39,14 @@ class Query:
         chosen = {} if index is None else {"index": index}
         readers = _date_readers(clauses) if to_flag(dates, "dates") else {}
         return Query({**keys.fields, **clauses, "invalid": invalid, **chosen}, readers)
+
+    def matching(self) -> Json:
+        """The parameter that gives its conditions to a watch, unless it has none or too many."""
+        lists = {name: self.fields[name] for name in ("where", "where_any") if name in self.fields}
+        used = {each["column"] for conditions in lists.values() for each in conditions}
+        lists["columns"] = [each for each in self.fields.get("columns", ()) if each["name"] in used]
+        text = json.dumps(lists, separators=(",", ":"))
+        return {"matching": text} if used and len(text) <= MATCHING_BYTES_MAX else {}
 
     @property
     def is_grouped(self) -> bool:

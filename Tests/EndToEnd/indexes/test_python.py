@@ -1,7 +1,9 @@
 """Indexes, pages and followed queries in the Python package."""
 
 import asyncio
+import json
 from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import quote
 
 import martlet
 import pytest
@@ -91,6 +93,37 @@ def test_follow_skips_equal_rows_and_outlasts_lost_history(db, proxy):
         pending = pool.submit(list, results)
         distant.close()
         assert pending.result(WAIT_SECONDS) == []
+
+
+def test_follow_does_not_run_again_for_other_rows(db, node):
+    columns = {"room.id": "int64", "text": "text"}
+    with db.follow("p/", columns=columns, where=[("room.id", "eq", 5)]) as results:
+        assert next(results).rows == []
+        with ThreadPoolExecutor() as pool:
+            pending = pool.submit(next, results)
+            until(lambda: node.metric("martlet_watches_open"), "the long poll")
+            version = db.put("p/0", {"room": {"id": 0}})
+            for room in range(1, 5):
+                db.put(f"p/{room}", {"room": {"id": room}})
+            matching = json.dumps(
+                {
+                    "columns": [{"name": "room", "type": "int64", "path": "room.id"}],
+                    "where_any": [{"column": "room", "op": "eq", "value": "5"}],
+                }
+            )
+            target = f"/v1/changes?since={version}&wait_seconds=1&matching={quote(matching)}"
+            assert node.get(target)["commits"] == []
+            db.put("p/5", {"room": {"id": 5}, "text": "hello"})
+            assert pending.result(WAIT_SECONDS).rows == [{"room.id": 5, "text": "hello"}]
+        db.put("p/5", {"room": {"id": 6}})
+        assert next(results).rows == []
+    assert node.metric("martlet_http_requests_total", "/v1/query") == 3
+
+
+@pytest.mark.parametrize("text", ["", "[]", '{"limit":1}', '{"where":[{}]}', "{}" + " " * 1024])
+def test_invalid_conditions_of_a_watch_are_refused(node, text):
+    refusal = node.send("GET", f"/v1/changes?matching={quote(text)}")
+    assert refusal.code == "invalid_argument" and "matching" in refusal.text
 
 
 def test_a_cancelled_read_of_follow_loses_nothing(node):

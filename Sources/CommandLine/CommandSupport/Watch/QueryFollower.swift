@@ -4,6 +4,7 @@
 package import Base
 internal import HTTPCore
 internal import MartletClient
+package import QuerySyntax
 internal import Settings
 
 package struct QueryFollower {
@@ -16,23 +17,27 @@ package struct QueryFollower {
     }
 
     /// Returns when the output is closed.
-    /// - Parameter query: returns the bodies of all pages.
-    package func run(_ query: (_ isFirst: Bool) async throws -> [Bytes]) async throws {
+    /// - Parameter query: returns the text that it has run, and the bodies of all pages.
+    package func run(_ query: (_ isFirst: Bool) async throws -> (QueryText, [Bytes])) async throws {
         var followed = FollowedRows()
         var outage = Outage(of: .waiting, at: server)
+        var text = QueryText()
         while true {
             do {
                 let start = ContinuousClock.now
-                let pages = try await query(followed.version == nil).map(page)
+                let bodies: [Bytes]
+                (text, bodies) = try await query(followed.version == nil)
+                let pages = try bodies.map(page)
                 outage.end()
                 if let new = followed.note(pages, after: .now - start, at: .now) { show(new) }
             } catch var failure as CommandFailure {
-                if failure.isOne(of: FollowedRows.lostHistoryCodes) { failure.status = .tryAgain }
+                let code = failure.diagnosis?.code ?? ""
+                if FollowedRows.lostHistoryCodes.contains(code) { failure.status = .tryAgain }
                 try await outage.wait(after: failure)
                 continue
             }
             try await Task.sleep(until: followed.pauseEnd)
-            guard try await waitForCommit(after: followed.version) else { return }
+            guard try await waitForCommit(to: text, &followed) else { return }
         }
     }
 
@@ -54,21 +59,20 @@ package struct QueryFollower {
     }
 
     /// Returns false if the output was closed first.
-    private func waitForCommit(after version: Client.Version?) async throws -> Bool {
+    private func waitForCommit(to text: QueryText, _ followed: inout FollowedRows) async throws
+        -> Bool
+    {
         var feed = WatchFeed(
-            bounds + ["keys_only=true"], since: version?.description, hasBegun: true, at: server)
+            bounds + followed.parametersOfWatch(for: text), since: followed.version?.description,
+            hasBegun: true, at: server)
         while !WatchFeed.isOutputClosed {
             do throws(CommandFailure) {
                 if try await feed.next().isCommit { return true }
             } catch {
-                guard error.isOne(of: FollowedRows.gapCodes) else { throw error }
+                guard followed.overcomes(error.diagnosis?.code ?? "") else { throw error }
                 return true
             }
         }
         return false
     }
-}
-
-extension CommandFailure {
-    fileprivate func isOne(of codes: [String]) -> Bool { codes.contains(diagnosis?.code ?? "") }
 }

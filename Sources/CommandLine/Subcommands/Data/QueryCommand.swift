@@ -139,7 +139,7 @@ struct QueryCommand: AsyncParsableCommand {
         warnOfIgnored(["--base64": form.base64 && !hasRange], "on a query without a range")
         guard !follow else { return try await printChanges(from: server) }
         var isFirst = true
-        let missing = try await readPages(from: server) { body, page in
+        let (_, missing) = try await readPages(from: server) { body, page in
             if output.isDocument {
                 try output.emitDocument(body, isFirst: isFirst)
             } else {
@@ -153,16 +153,16 @@ struct QueryCommand: AsyncParsableCommand {
     private func printChanges(from server: NodeClient) async throws {
         try await QueryFollower(of: try range.parameters(form), at: server).run { isFirst in
             var bodies: [Bytes] = []
-            let missing = try await readPages(from: server) { body, _ in bodies.append(body) }
-            if isFirst { warn(ofMissing: missing, at: server) }
-            return bodies
+            let run = try await readPages(from: server) { body, _ in bodies.append(body) }
+            if isFirst { warn(ofMissing: run.missing, at: server) }
+            return (run.text, bodies)
         }
     }
 
-    /// Runs the query once, and returns the columns that no value has.
+    /// Runs the query once, and returns its text and the columns that no value has.
     private func readPages(
         from server: NodeClient, _ take: (Bytes, RowsAnswer) throws -> Void
-    ) async throws -> [Bytes] {
+    ) async throws -> (text: QueryText, missing: [Bytes]) {
         let (given, version) = (try query().text, try await moment.version(at: server))
         let text = try await resolvingSpaces(in: given, at: version, from: server)
         var rest = limit
@@ -178,7 +178,7 @@ struct QueryCommand: AsyncParsableCommand {
                 missing = missing?.filter(Set(names).contains) ?? names
             }
         } while cursor != nil && rest ?? 1 > 0
-        return missing ?? []
+        return (text, missing ?? [])
     }
 
     private func warn(ofMissing missing: [Bytes], at server: NodeClient) {

@@ -123,24 +123,21 @@ extension Problem {
         limit: Limits.postponedBlockBytes)
 
     package static func backupIsDuplicate(at key: Key, in index: String) -> Problem {
-        var problem = Problem(
+        Problem(
             .uniqueViolation,
             "Another key has the values that a key of the backup has in the unique index "
                 + "\(index). All rows are loaded except such duplicates, which are missing. "
                 + "Change the other key, which a query finds. If it is in the backup too, remove "
                 + "the index."
-        )
-        (problem.index, problem.key) = (index, key.bytes)
-        return problem
+        ).naming(key, in: index)
     }
 
     package static func backupIsOdd(at key: Key, in index: String) -> Problem {
-        var problem = Problem(
+        Problem(
             .typeMismatch,
             "The value of a key in the backup does not fit the unique index \(index). Remove "
-                + "the index, and declare it again when you have restored and corrected the rows.")
-        (problem.index, problem.key) = (index, key.bytes)
-        return problem
+                + "the index, and declare it again when you have restored and corrected the rows."
+        ).naming(key, in: index)
     }
 
     /// - Parameters:

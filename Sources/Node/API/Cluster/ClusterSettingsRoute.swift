@@ -43,7 +43,9 @@ extension Router {
     private static func placement(_ request: Request) throws(Problem) -> PlacementSettings.Change {
         try readBody(request, allowed: settingNames) { (_, fields) throws(Problem) in
             var change = PlacementSettings.Change()
-            change.spreadBy = try fields.texts(.spreadBy)
+            change.spreadBy = try fields.texts(.spreadBy)?.map {
+                String(decoding: $0, as: UTF8.self)
+            }
             if let problem = change.problem {
                 throw fields.mistake(.invalidArgument, .spreadBy, problem)
             }

@@ -70,7 +70,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case stateLock, stateLockID
     case transaction, lock, endsWithConnection, reserve, lockMode, keep, mustBeAbsent
     case store, token, event, watches, level, slow, seconds
-    case index, paged, unique, perFolder
+    case index, paged, matching, unique, perFolder
     case jwt, issuer, audience, audienceClaim, claims, anySubject, keySetURL, keySet, authorities
 
     package var text: String {
@@ -218,6 +218,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .seconds: "seconds"
         case .index: "index"
         case .paged: "paged"
+        case .matching: "matching"
         case .unique: "unique"
         case .perFolder: "per_folder"
         case .jwt: "jwt"

@@ -22,7 +22,7 @@ struct Fields {
     private var parameters: [(name: FieldName, text: Bytes)] = []
 
     /// A query or an operation seldom has more fields.
-    private static let usualCountMax = 4
+    private static let usualCountMax = 8
 
     init(_ place: Place) { self.place = place }
 
@@ -40,7 +40,11 @@ struct Fields {
         self.init(.query)
         guard let query, !query.isEmpty else { return }
         parameters.reserveCapacity(Self.usualCountMax)
-        for pair in query.split(separator: UInt8(ascii: "&")) {
+        var next = query.startIndex
+        while next < query.endIndex {
+            let end = query[next...].firstIndex(of: UInt8(ascii: "&")) ?? query.endIndex
+            let pair = query[exchange(&next, with: end + 1)..<end]
+            guard !pair.isEmpty else { continue }
             let equals = pair.firstIndex(of: UInt8(ascii: "=")) ?? pair.endIndex
             let name = try Self.decoded(pair[..<equals], of: "a parameter's name")
             let known = name.withUnsafeBytes { FieldName($0) }
@@ -305,14 +309,15 @@ struct Fields {
     }
 
     /// Returns the elements of an array of strings, or nil if the field is absent.
-    func texts(_ name: FieldName) throws(Problem) -> [String]? {
+    func texts(_ name: FieldName) throws(Problem) -> [Bytes]? {
         guard let value = value(name) else { return nil }
         var invalid: Problem { mistake(.invalidArgument, name, "Must be an array of strings.") }
         guard case .member(let list) = value, list.kind == .array else { throw invalid }
-        var texts: [String] = []
+        var texts: [Bytes] = []
+        texts.reserveCapacity(list.count)
         try list.forEachElement { (element) throws(Problem) in
             guard let text = element.text else { throw invalid }
-            texts.append(String(decoding: text, as: UTF8.self))
+            texts.append(Bytes(text))
         }
         return texts
     }

@@ -43,7 +43,7 @@ extension Router {
                 "In a query, index=none asks for a scan. Choose another name.")
         }
         let allowed = FieldNames(.prefix, .prefixBase64, .columns, .conditions, .perFolder, .unique)
-        return try readBody(request, allowed: allowed) { (body, fields) throws(Problem) in
+        return try readBody(request, allowed: allowed) { (_, fields) throws(Problem) in
             guard let prefix = try fields.bytes(.prefix), prefix.count <= Limits.indexPrefixBytes
             else {
                 throw fields.mistake(
@@ -51,8 +51,8 @@ extension Router {
                     "Required, with at most \(Limits.indexPrefixBytes) bytes, as in \"users/\". "
                         + "\"\" stands for all keys.")
             }
-            let columns = try fields.indexColumns(of: body)
-            let conditions = try fields.indexConditions(of: body)
+            let columns = try fields.indexColumns()
+            let conditions = try fields.indexConditions()
             let isPerFolder = try fields.flag(.perFolder) == true
             let isUnique = try fields.flag(.unique) == true
             do throws(QueryMistake) {
@@ -67,15 +67,15 @@ extension Router {
 }
 
 extension Fields {
-    fileprivate func indexColumns(of body: JSONValue) throws(Problem) -> [IndexColumn] {
-        try objects(.columns, of: body, FieldNames(.name, .type, .path, .descending)) {
+    fileprivate func indexColumns() throws(Problem) -> [IndexColumn] {
+        try objects(.columns, FieldNames(.name, .type, .path, .descending)) {
             (each) throws(Problem) in try each.indexColumn()
         }
     }
 
-    fileprivate func indexConditions(of body: JSONValue) throws(Problem) -> [IndexCondition] {
+    fileprivate func indexConditions() throws(Problem) -> [IndexCondition] {
         let allowed = FieldNames(.name, .type, .path, .operation, .value, .values)
-        return try objects(.conditions, of: body, allowed) { (each) throws(Problem) in
+        return try objects(.conditions, allowed) { (each) throws(Problem) in
             let condition = try each.condition(on: .name)
             return IndexCondition(try each.indexColumn(), condition.operation, condition.constants)
         }

@@ -17,8 +17,8 @@ extension Router {
         switch route {
         case .batch:
             try Self.readBody(request, allowed: FieldNames(.operations, .compare)) {
-                (body, fields) throws(Problem) in
-                try call.readOperations(body, fields)
+                (_, fields) throws(Problem) in
+                try call.readOperations(fields)
                 guard call.work.then.isEmpty else { return }
                 throw fields.mistake(.invalidArgument, .operations, "Needs at least one operation.")
             }
@@ -79,21 +79,21 @@ extension OpenCall {
         let keyNames = FieldNames(.key, .keyBase64)
         let allowed = keyNames.union(
             FieldNames(.timeToLive, .operations, .compare, .endsWithConnection, .reserve))
-        try Router.readBody(request, allowed: allowed) { (body, fields) throws(Problem) in
-            try readOperations(body, fields)
+        try Router.readBody(request, allowed: allowed) { (_, fields) throws(Problem) in
+            try readOperations(fields)
             idleSeconds =
                 try fields.integer(.timeToLive, in: 1...Limits.openSecondsMax) ?? idleSeconds
             endsWithConnection = try fields.flag(.endsWithConnection) ?? false
-            try readReserved(body, fields)
+            try readReserved(fields)
             var first = Array(work.then.prefix(1))
             if !fields.names.isDisjoint(with: keyNames) { first = [.get(try fields.key())] }
             id = OpenID(anchor: Transaction(then: first).anchor)
         }
     }
 
-    private mutating func readReserved(_ body: JSONValue, _ fields: Fields) throws(Problem) {
+    private mutating func readReserved(_ fields: Fields) throws(Problem) {
         var element = Fields(.body)
-        try Router.forEachElement(of: body, .reserve, fields) { (value, index) throws(Problem) in
+        try fields.forEachElement(of: .reserve) { (value, index) throws(Problem) in
             guard index < Limits.reservedRanges else {
                 throw fields.mistake(
                     .invalidArgument, .reserve,
@@ -104,13 +104,13 @@ extension OpenCall {
         }
     }
 
-    fileprivate mutating func readOperations(_ body: JSONValue, _ fields: Fields) throws(Problem) {
+    fileprivate mutating func readOperations(_ fields: Fields) throws(Problem) {
         var element = Fields(.body)
         let allowed = VersionedOperation.allNames.union(VersionedOperation.openNames)
         let refused = FieldNames(.ifVersion, .ifAbsent, .returnPrevious, .returnEntry)
         // A body with `value_json` is read twice.
-        work = Transaction(comparisons: try Router.compare(body, fields), then: [])
-        try Router.forEachElement(of: body, .operations, fields) { (value, index) throws(Problem) in
+        work = Transaction(comparisons: try Router.compare(fields), then: [])
+        try fields.forEachElement(of: .operations) { (value, index) throws(Problem) in
             try element.read(
                 value, at: .element(.operations, index), allowed: allowed,
                 unnamed: FieldNames(.cursor))

@@ -61,6 +61,12 @@ extension Problem {
 // MARK: Indexes
 
 extension Problem {
+    func naming(_ key: Key, in index: String) -> Problem {
+        var problem = self
+        (problem.index, problem.key) = (index, key.bytes)
+        return problem
+    }
+
     /// It does not name the other key, which the client may have no right to know.
     fileprivate static func notUnique(_ key: Key, in index: String, isUndo: Bool) -> Problem {
         let advice =
@@ -69,22 +75,19 @@ extension Problem {
                 + "key, which a query finds, and repeat the undo."
             : "Nothing was written. Choose other values, or change the other key first. "
                 + "A query finds it."
-        var problem = Problem(
+        return Problem(
             .uniqueViolation,
-            "Another key has the same values in the unique index \(index). \(advice)")
-        (problem.index, problem.key) = (index, key.bytes)
-        return problem
+            "Another key has the same values in the unique index \(index). \(advice)"
+        ).naming(key, in: index)
     }
 
     fileprivate static func notIndexable(_ key: Key, in index: String) -> Problem {
-        var problem = Problem(
+        Problem(
             .typeMismatch,
             "The value does not fit the unique index \(index). Nothing was written. Send a JSON "
                 + "object whose indexed members have the types of their columns, and together at "
                 + "most \(Limits.indexCellBytes) bytes. GET /v1/indexes/\(index) shows the columns."
-        )
-        (problem.index, problem.key) = (index, key.bytes)
-        return problem
+        ).naming(key, in: index)
     }
 
     fileprivate static var entriesTooLarge: Problem {

@@ -12,7 +12,8 @@ func queryResponse(
 ) -> Response {
     guard case .queried(let result)? = outcome.results.first, let step = request.transaction?.query
     else { return .unexpected(requestID) }
-    let version = String(outcome.version.rawValue)
+    var version = Bytes(capacity: 20)
+    version.appendDecimal(outcome.version.rawValue)
     if answer == .columns {
         return columnsResponse(result, version: version, request.answer, requestID: requestID)
     }
@@ -55,7 +56,7 @@ func queryResponse(
     if result.scannedCount > 0, !result.missingColumns.isEmpty {
         rest.write(missing: result.missingColumns, of: query.text.columns)
     }
-    rest.member("version", version)
+    rest.member("version", quoted: outcome.version.rawValue)
     if let next { rest.member("next_cursor", next) }
     rest.endObject()
     rest.endLine()
@@ -102,7 +103,7 @@ extension JSONWriter {
 }
 
 private func columnsResponse(
-    _ result: QueryResult, version: String, _ answer: AnswerFormat, requestID: Bytes
+    _ result: QueryResult, version: Bytes, _ answer: AnswerFormat, requestID: Bytes
 ) -> Response {
     .json(pretty: answer.isPretty, requestID: requestID, capacity: 2 * result.byteCount + 128) {
         json in
@@ -128,7 +129,7 @@ private func columnsResponse(
 }
 
 private func rangesResponse(
-    _ ranges: [SizedRange], version: String, _ answer: AnswerFormat, requestID: Bytes
+    _ ranges: [SizedRange], version: Bytes, _ answer: AnswerFormat, requestID: Bytes
 ) -> Response {
     .json(pretty: answer.isPretty, requestID: requestID, capacity: 128 * (ranges.count + 1)) {
         json in

@@ -21,14 +21,16 @@ extension Router {
             return Self.request(step, at: try parameters.asOf(), .queryStream)
         }
         let allowed = Fields.queryNames.union(FieldNames(.cursor, .paged))
-        return try Self.readBody(request, allowed: allowed) { (body, fields) throws(Problem) in
-            var query = try fields.checked(try fields.queryText(of: body))
+        return try Self.readBody(request, allowed: allowed) { (_, fields) throws(Problem) in
+            var query = try fields.checked(try fields.queryTextOfBody())
             let (cursor, after) = try fields.position(of: query)
-            (query.scope.origin, query.scope.after) = (cursor.origin, after)
             let format: RowFormat =
                 Self.prefers(.arrow, request.headers)
                 ? .arrow : try parameters.flag(.pretty) == true ? .lines : .elements
-            query.scope.searchesMembers = format != .arrow && !query.text.isPaged
+            var scope = QueryScope()
+            (scope.origin, scope.after) = (cursor.origin, after)
+            scope.searchesMembers = format != .arrow && !query.text.isPaged
+            query.scope = scope
             let step = QueryStep(
                 .evaluate(query, format, limit: try Self.limit(of: query, fields)),
                 over: cursor.rest
@@ -89,6 +91,30 @@ extension Fields {
             .at, .limit, .columns, .select, .conditions, .groupBy, .aggregates, .invalid, .whereAny,
             .orderBy, .index))
 
+    /// The conditions that a watch has in `matching`, as a query without a result.
+    func matching() throws(Problem) -> Query? {
+        guard let document = try bytes(.matching) else { return nil }
+        guard document.count <= Limits.matchingBytes else {
+            throw mistake(
+                .invalidArgument, .matching,
+                "Has at most \(Limits.matchingBytes) bytes. Leave out some conditions of where.")
+        }
+        do throws(Problem) {
+            return try JSONValue.read(document) { (top) throws(Problem) in
+                var fields = Fields(.body)
+                try fields.read(
+                    top, at: .body, allowed: FieldNames(.columns, .conditions, .whereAny))
+                var text = try fields.queryTextOfBody()
+                text.selection = []
+                return try fields.checked(text)
+            }
+        } catch {
+            throw mistake(
+                .invalidArgument, .matching,
+                "Must be the columns, where and where_any of a query, in JSON. \(error.detail)")
+        }
+    }
+
     fileprivate func checked(_ text: QueryText) throws(Problem) -> Query {
         var text = text
         let invalid = try self.text(.invalid) { String(decoding: $0, as: UTF8.self) } ?? "error"
@@ -132,21 +158,21 @@ extension Fields {
         return text
     }
 
-    fileprivate func queryText(of body: JSONValue) throws(Problem) -> QueryText {
+    fileprivate func queryTextOfBody() throws(Problem) -> QueryText {
         var text = QueryText()
-        text.selection = try texts(.select)?.map { Bytes($0.utf8) }
-        text.groupColumns = try texts(.groupBy)?.map { Bytes($0.utf8) } ?? []
-        text.columns = try objects(.columns, of: body, FieldNames(.name, .type, .path)) {
+        text.selection = try texts(.select)
+        text.groupColumns = try texts(.groupBy) ?? []
+        text.columns = try objects(.columns, FieldNames(.name, .type, .path)) {
             (each) throws(Problem) in
             .init(
                 name: try each.required(.name), type: try each.word(.type),
                 path: try each.bytes(.path))
         }
         let conditionNames = FieldNames(.column, .operation, .value, .values)
-        text.conditions = try objects(.conditions, of: body, conditionNames) {
+        text.conditions = try objects(.conditions, conditionNames) {
             (each) throws(Problem) in try each.condition(on: .column)
         }
-        text.alternatives = try objects(.whereAny, of: body, conditionNames) {
+        text.alternatives = try objects(.whereAny, conditionNames) {
             (each) throws(Problem) in try each.condition(on: .column)
         }
         guard !text.alternatives.isEmpty || !names.contains(.whereAny) else {
@@ -154,7 +180,7 @@ extension Fields {
                 .invalidArgument, .whereAny,
                 "An empty list would match no row. Give a condition, or leave it out.")
         }
-        text.order = try objects(.orderBy, of: body, FieldNames(.column, .descending)) {
+        text.order = try objects(.orderBy, FieldNames(.column, .descending)) {
             (each) throws(Problem) in
             .init(
                 column: try each.required(.column), isDescending: try each.flag(.descending) == true
@@ -162,8 +188,7 @@ extension Fields {
         }
         // Unsorted rows always have pages, and unsorted groups never need them.
         text.isPaged = try flag(.paged) == true && !text.order.isEmpty
-        text.aggregates = try objects(.aggregates, of: body, FieldNames(.operation, .column, .name))
-        {
+        text.aggregates = try objects(.aggregates, FieldNames(.operation, .column, .name)) {
             (each) throws(Problem) in
             .init(
                 operation: try each.word(.operation), column: try each.bytes(.column),
@@ -173,12 +198,13 @@ extension Fields {
     }
 
     func objects<Element>(
-        _ name: FieldName, of body: JSONValue, _ allowed: FieldNames,
+        _ name: FieldName, _ allowed: FieldNames,
         _ read: (Fields) throws(Problem) -> Element
     ) throws(Problem) -> [Element] {
+        guard names.contains(name) else { return [] }
         var elements: [Element] = []
         var each = Fields(.body)
-        try Router.forEachElement(of: body, name, self) { (value, index) throws(Problem) in
+        try forEachElement(of: name) { (value, index) throws(Problem) in
             try each.read(value, at: .element(name, index), allowed: allowed)
             elements.append(try read(each))
         }
@@ -195,7 +221,7 @@ extension Fields {
                 .invalidArgument, names.contains(other) ? other : own,
                 "in takes values, an array of strings. The other comparisons take value, a string.")
         }
-        var constants = try texts(.values)?.map { Bytes($0.utf8) } ?? []
+        var constants = try texts(.values) ?? []
         if let constant = try bytes(.value) { constants = [constant] }
         return .init(column: try required(column), operation: operation, constants: constants)
     }

@@ -264,5 +264,6 @@ extension FieldNames {
     fileprivate static let step = Names(.transaction, .wait)
     fileprivate static let watched: Names = [
         key, bounds, Fields.furtherKeys, Names(.since, .keysOnly, .previous, .encoding),
+        Names(.matching),
     ]
 }

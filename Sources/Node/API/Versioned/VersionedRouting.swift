@@ -178,9 +178,9 @@ extension Router {
     /// Operations that are independent of each other, in order.
     func batch(_ request: Request) throws(Problem) -> CommandRequest {
         try Self.readBody(request, allowed: FieldNames(.operations)) {
-            (body, fields) throws(Problem) in
+            (_, fields) throws(Problem) in
             var commands: [Command] = []
-            try Self.forEachOperation(of: body, .operations, fields, inTransaction: false) {
+            try Self.forEachOperation(of: .operations, fields, inTransaction: false) {
                 (operation, fields) throws(Problem) in
                 let comparisons =
                     try fields.hasCondition ? fields.versionConditions(of: operation) : []
@@ -198,12 +198,12 @@ extension Router {
 
     func transaction(_ request: Request) throws(Problem) -> CommandRequest {
         try Self.readBody(request, allowed: FieldNames(.compare, .then, .otherwise)) {
-            (body, fields) throws(Problem) in
-            var transaction = Transaction(comparisons: try Self.compare(body, fields), then: [])
-            try Self.forEachOperation(of: body, .then, fields, inTransaction: true) {
+            (_, fields) throws(Problem) in
+            var transaction = Transaction(comparisons: try Self.compare(fields), then: [])
+            try Self.forEachOperation(of: .then, fields, inTransaction: true) {
                 (operation, _) in transaction.append(operation)
             }
-            try Self.forEachOperation(of: body, .otherwise, fields, inTransaction: true) {
+            try Self.forEachOperation(of: .otherwise, fields, inTransaction: true) {
                 (operation, _) in transaction.append(otherwise: operation)
             }
             guard transaction != Transaction(then: []) else {
@@ -238,7 +238,7 @@ extension Router {
         let reads = FieldNames(.readVersion, .readKeys, .readRanges)
         let allowed = reads.union(
             isOpen ? FieldNames(.operations, .compare) : FieldNames(.operations))
-        return try Self.readBody(request, allowed: allowed) { (body, fields) throws(Problem) in
+        return try Self.readBody(request, allowed: allowed) { (_, fields) throws(Problem) in
             let version = try fields.timestamp(.readVersion)
             guard version != nil || isOpen && fields.names.isDisjoint(with: reads) else {
                 throw fields.mistake(
@@ -248,7 +248,7 @@ extension Router {
             var readSet = Transaction.ReadSet(version: version ?? .zero)
             var (writes, creations): ([Transaction.Operation], Set<Int>) = ([], [])
             try Self.forEachOperation(
-                of: body, .operations, fields, inTransaction: true, isOpen: isOpen
+                of: .operations, fields, inTransaction: true, isOpen: isOpen
             ) {
                 (operation, element) throws(Problem) in
                 try element.refuseAllButWrites(operation)
@@ -263,19 +263,19 @@ extension Router {
                 )
             }
             var element = Fields(.body)
-            try Self.forEachElement(of: body, .readKeys, fields) { (value, index) throws(Problem) in
+            try fields.forEachElement(of: .readKeys) { (value, index) throws(Problem) in
                 try element.read(
                     value, at: .element(.readKeys, index), allowed: FieldNames(.key, .keyBase64))
                 readSet.keys.append(try element.key())
             }
-            try Self.forEachElement(of: body, .readRanges, fields) {
+            try fields.forEachElement(of: .readRanges) {
                 (value, index) throws(Problem) in
                 try element.read(
                     value, at: .element(.readRanges, index), allowed: Fields.boundNames)
                 readSet.ranges.append(try element.bounds()?.range ?? .all)
             }
             var commit = Transaction(then: writes, readSet: version == nil ? nil : readSet)
-            commit.comparisons = try Self.compare(body, fields)
+            commit.comparisons = try Self.compare(fields)
             if var call = open {
                 (call.work, call.creations) = (commit, creations)
                 return CommandRequest(call)
@@ -285,14 +285,14 @@ extension Router {
         }
     }
 
-    static func compare(_ body: JSONValue, _ fields: Fields) throws(Problem)
+    static func compare(_ fields: Fields) throws(Problem)
         -> [Transaction.Comparison]
     {
         try fields.refuseLostCondition(.compare)
         guard fields.names.contains(.compare) else { return [] }
         var comparisons: [Transaction.Comparison] = []
         var element = Fields(.body)
-        try forEachElement(of: body, .compare, fields) { (value, index) throws(Problem) in
+        try fields.forEachElement(of: .compare) { (value, index) throws(Problem) in
             try element.read(value, at: .element(.compare, index), allowed: Fields.comparisonNames)
             comparisons.append(try element.comparison())
         }
@@ -300,13 +300,13 @@ extension Router {
     }
 
     private static func forEachOperation(
-        of body: JSONValue, _ name: FieldName, _ fields: Fields, inTransaction: Bool,
+        of name: FieldName, _ fields: Fields, inTransaction: Bool,
         isOpen: Bool = false, _ take: (Transaction.Operation, Fields) throws(Problem) -> Void
     ) throws(Problem) {
         var element = Fields(.body)
         var unnamed = VersionedOperation.openNames
         unnamed.insert(.cursor)
-        try forEachElement(of: body, name, fields) { (value, index) throws(Problem) in
+        try fields.forEachElement(of: name) { (value, index) throws(Problem) in
             try element.read(
                 value, at: .element(name, index), allowed: VersionedOperation.allNames,
                 unnamed: unnamed)
@@ -315,18 +315,15 @@ extension Router {
                 VersionedOperation.read(read, inTransaction: inTransaction, isOpen: isOpen).1, read)
         }
     }
+}
 
-    static func forEachElement(
-        of body: JSONValue, _ name: FieldName, _ fields: Fields,
-        _ take: (JSONValue, Int) throws(Problem) -> Void
+extension Fields {
+    func forEachElement(
+        of name: FieldName, _ take: (JSONValue, Int) throws(Problem) -> Void
     ) throws(Problem) {
-        guard fields.names.contains(name) else { return }
-        var list: JSONValue?
-        try body.forEachMember { (text, value) throws(Problem) in
-            if FieldName(text) == name { list = value }
-        }
-        guard let list, list.kind == .array else {
-            throw fields.mistake(.invalidArgument, name, "Must be an array.")
+        guard let list = json(name) else { return }
+        guard list.kind == .array else {
+            throw mistake(.invalidArgument, name, "Must be an array.")
         }
         guard list.count <= Limits.operationsPerBatch else {
             var problem = Problem.mistake(

@@ -162,7 +162,7 @@ package struct WatchFormat: Hashable, Sendable {
             json.twin(
                 "key", "key_base64", change.position.key.bytes, alwaysBase64: encoding == .base64)
             if change.kind == .put { write(change.value, until: change.expiresAt, to: &json) }
-            if let previous = change.previous {
+            if detail.hasPrevious, let previous = change.previous {
                 json.name("previous")
                 json.beginObject()
                 write(previous.value, until: previous.expiresAt, to: &json)

@@ -1,6 +1,7 @@
 /// The requests `GET /v1/watch` and `GET /v1/changes`, which differ only in how they are answered.
 package import Base
 internal import Commands
+package import QueryEngine
 package import Transactions
 
 package struct WatchRequest: Hashable, Sendable {
@@ -22,6 +23,8 @@ package struct WatchRequest: Hashable, Sendable {
     /// Whether the entries at the present version come first.
     package var isInitial = false
     package var format: WatchFormat
+    /// Commits may be left out if no row meets its conditions, before or after its change.
+    package var matching: Query?
     /// The place of an archive, and the newest version that it can restore.
     package var after: ArchiveCursor?
     package var stored: Timestamp?
@@ -36,6 +39,11 @@ package struct WatchRequest: Hashable, Sendable {
         self.ranges = KeySet(Transaction.Footprint(ranges: ranges)).ranges
         self.since = since
         self.format = format
+    }
+
+    /// What the watch needs from its feed, which may be more than its client gets.
+    package var detail: ChangeDetail {
+        matching == nil ? format.detail : ChangeDetail(hasValues: true, hasPrevious: true)
     }
 
     /// The request for a page of the initial entries.
@@ -71,6 +79,7 @@ extension Router {
         var watch = WatchRequest(
             ranges: try fields.watchedRanges(), since: try fields.timestamp(.since), format: format)
         watch.isEventSource = format.form == .events && Self.prefers(.events, request.headers)
+        watch.matching = try fields.matching()
         watch.isInitial = try fields.flag(.initial) ?? false
         guard !watch.isInitial || watch.since == nil else {
             throw fields.mistake(

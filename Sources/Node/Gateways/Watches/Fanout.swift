@@ -3,6 +3,7 @@
 /// Its commits are encoded once for each format, and all their clients share those bytes.
 internal import API
 internal import Base
+internal import QueryEngine
 internal import Transactions
 
 struct Fanout: Sendable {
@@ -36,6 +37,22 @@ struct Fanout: Sendable {
 
     /// The version of a watch that has not got the delivery.
     var before: Timestamp { changes[0].position.version.predecessor }
+
+    /// Whether a row meets the conditions before or after its change, or would fail the query.
+    func mayChangeResult(of query: Query) -> Bool {
+        var rows = QueryEvaluation(query, as: .elements, limit: nil, outputLimit: .max)
+        func counts(_ value: Bytes, of key: Key, at version: Timestamp) -> Bool {
+            let goesOn = key.bytes.withUnsafeBytes { key in
+                value.withUnsafeBytes { rows.add(key: key, value: $0, version: version.rawValue) }
+            }
+            return !goesOn || rows.matchedCount > 0
+        }
+        return changes.contains { change in
+            let (key, version) = (change.position.key, change.position.version)
+            return change.kind == .put && counts(change.value, of: key, at: version)
+                || change.previous.map { counts($0.value, of: key, at: $0.version) } == true
+        }
+    }
 
     /// The event of a commit is encoded in one piece, and so is a whole response.
     func needsThread(for format: WatchFormat, within limits: FeedLimits) -> Bool {

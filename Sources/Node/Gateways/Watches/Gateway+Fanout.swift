@@ -17,6 +17,8 @@ extension Gateway {
             let slot = admitReport(for: watch, at: now)
             switch slot.flatMap({ watches[slot: $0]?.request.format.withoutWait }) {
             case nil: break
+            case _? where isOfNoUse(fanout, to: exchange, in: slot, within: &budget):
+                watches.advance(exchange, to: fanout.through)
             case let format? where fanout.needsThread(for: format, within: limits):
                 awaitThread(exchange, for: &fanout, as: format, at: now)
             case let format?
@@ -49,6 +51,23 @@ extension Gateway {
             }
             effects.append(.compute(task))
         }
+    }
+
+    /// Whether no change of the delivery concerns the rows that a watch has named in `matching`.
+    @inline(__always)
+    private mutating func isOfNoUse(
+        _ fanout: Fanout, to exchange: ExchangeID, in slot: Int?, within budget: inout StepBudget
+    ) -> Bool {
+        guard let slot, let query = watches[slot: slot]?.request.matching else { return false }
+        let cost = fanout.byteCount + Limits.bytesPerJudgement
+        let sum = (watches[slot: slot]?.judgedBytes ?? 0) + cost
+        var isSkipped = false
+        if sum <= Limits.judgedBytesPerCommit {
+            budget.bytes -= cost
+            isSkipped = !fanout.mayChangeResult(of: query)
+        }
+        watches[exchange]?.judgedBytes = isSkipped ? sum : 0
+        return isSkipped
     }
 
     private mutating func queue(

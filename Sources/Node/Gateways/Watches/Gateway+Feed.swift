@@ -27,7 +27,7 @@ extension Gateway {
         watches[exchange]?.follower = follower
         let member = Follower.Member(
             follower, of: request.ranges, after: watches[exchange]?.version)
-        watchWork.order(shared: shared) { $0.joining.append((member, request.format.detail)) }
+        watchWork.order(shared: shared) { $0.joining.append((member, request.detail)) }
     }
 
     mutating func leaveFeed(_ exchange: ExchangeID, at now: Now) {

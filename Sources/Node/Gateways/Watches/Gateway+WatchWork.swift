@@ -124,7 +124,7 @@ extension Gateway {
         case .foreign(let next): .watchOfAnotherHistory(next: next)
         case .commitTooLarge(let version):
             .commitTooLarge(
-                at: version, limit: watches.limits.commitBytes(with: request.format.detail))
+                at: version, limit: watches.limits.commitBytes(with: request.detail))
         }
     }
 }

@@ -43,6 +43,8 @@ package struct Watch: Sendable {
     var follower: Follower?
     /// Whether it is due, and has asked its feed for its version.
     var isAsking = false
+    /// The work for `WatchRequest.matching` since its client last got a commit, in bytes.
+    var judgedBytes = 0
 
     /// Ascends in the order of opening.
     fileprivate var number = 0

@@ -32,6 +32,11 @@ extension Limits {
     package static let changesReadInline = 32
     /// Bytes that take as long to encode as one change takes to select for its watches.
     package static let bytesPerSelectedChange = 16
+    /// Bytes of changes that a watch judges by `matching` before it sends a commit anyway. They
+    /// cost about as much as a run of its query, so a busy range never costs many times more.
+    package static let judgedBytesPerCommit = 128 << 10
+    /// Bytes that take as long to judge as the preparation for one delivery.
+    package static let bytesPerJudgement = 512
     /// Number of regions that one round reads at a time.
     package static let regionsPerRound = 64
     /// Number of groups of watches that one core serves at a time. Others wait for their turn.

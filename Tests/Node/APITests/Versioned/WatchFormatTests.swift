@@ -48,7 +48,9 @@ import Transactions
     }()
 
     @Test func noKeyCanEndAnEvent() {
-        let text = String(decoding: WatchFormat(.events).commits(Self.changes), as: UTF8.self)
+        var format = WatchFormat(.events)
+        format.detail.hasPrevious = true
+        let text = String(decoding: format.commits(Self.changes), as: UTF8.self)
         let put = #"{"kind":"put","key":"a\n\nid: 1","value_base64":"/w=="}"#
         let delete = #"{"kind":"delete","key":"b","previous":{"value":"1","version":"2"}}"#
         let events = [(8, put), (9, delete)].map { version, change in

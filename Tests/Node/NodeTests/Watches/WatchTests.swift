@@ -122,6 +122,42 @@ private final class Watching {
             ])
     }
 
+    private static let matching =
+        "?keys_only=true&matching="
+        + #"{"columns":[{"name":"n","type":"int64"}],"#
+        + #""where":[{"column":"n","op":"eq","value":"1"}]}"#
+
+    @Test func aRowCountsIfItMatchesBeforeOrAfterItsChangeOrWouldFailTheQuery() throws {
+        let watch = try Watching(Self.matching)
+        func isSent(_ value: String?, _ options: String = "") throws -> Bool {
+            let before = watch.events.count
+            try watch.gateway.run(value == nil ? .delete : .put, "/v1/kv/a" + options, value)
+            try watch.read()
+            return watch.events.dropFirst(before).contains("commit a")
+        }
+        #expect(try !isSent(#"{"n":0}"#) && !isSent("{}") && !isSent(nil))
+        #expect(try isSent(#"{"n":1}"#) && isSent(#"{"n":2}"#) && !isSent(#"{"n":3}"#))
+        #expect(try isSent(#"{"n":"1"}"#) && isSent(nil) && isSent("no JSON") && isSent(nil))
+        #expect(try isSent(#"{"n":1}"#, "?ttl_seconds=1"))
+        let before = watch.events.count
+        try watch.gateway.pass(seconds: 4)
+        try watch.read()
+        #expect(watch.events.dropFirst(before).contains("commit a"))
+        for case .part(let part) in watch.gateway.streamed {
+            #expect(part.firstRange(of: "value".utf8) ?? part.firstRange(of: "prev".utf8) == nil)
+        }
+    }
+
+    @Test func aWatchStopsJudgingRowsWhenARunOfItsQueryIsCheaper() throws {
+        let watch = try Watching(Self.matching)
+        let value = #"{"text":"\#(String(repeating: "x", count: 50_000))"}"#
+        for key in ["a", "b", "c", "d"] {
+            try watch.gateway.run(.put, "/v1/kv/\(key)", value)
+            try watch.read()
+        }
+        #expect(watch.events == ["progress", "commit c"])
+    }
+
     @Test func aReadWaitsForTheGrantThatIsOnItsWay() throws {
         let watch = try Watching("?prefix=a")
         var grant: Outcome?

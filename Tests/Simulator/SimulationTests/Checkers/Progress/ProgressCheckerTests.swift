@@ -146,7 +146,7 @@ private func at(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1
         ]
         let ofWatches = [
             "since", "initial", "previous", "wait_seconds", "or_key", "or_key_base64", "or_prefix",
-            "or_prefix_base64",
+            "or_prefix_base64", "matching",
         ]
         let ofTokens = [
             "role", "rights", "read", "write", "requests_per_second", "bytes_per_second",
