@@ -42,7 +42,7 @@ class Query:
 
     def matching(self) -> Json:
         """The parameter that gives its conditions to a watch, unless it has none or too many."""
-        lists = {name: self.fields[name] for name in ("where", "where_any") if name in self.fields}
+        lists = {name: items for name, items in self.fields.items() if name.startswith("where")}
         used = {each["column"] for conditions in lists.values() for each in conditions}
         lists["columns"] = [each for each in self.fields.get("columns", ()) if each["name"] in used]
         text = json.dumps(lists, separators=(",", ":"))
