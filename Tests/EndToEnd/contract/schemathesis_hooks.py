@@ -22,6 +22,8 @@ from query_samples import QUERY_PATHS, is_sample, repaired_query  # noqa: E402
 from repairs import repaired, repaired_undo, repaired_lists, repaired_rule  # noqa: E402
 from twins import Wrong, decoded  # noqa: E402
 
+MATCHING = '{"columns":[{"name":"n","type":"int64"}],"where":[{"column":"n","op":"not_null"}]}'
+
 
 def writes(batch):
     return any(op.get("op") not in ("get", "scan", "count") for op in batch.get("ops", []))
@@ -103,6 +105,8 @@ def judge_changes(query: dict[str, object]) -> None:
     judge_range("scan", fields)
     if fields.get("end") and fields.get("start") == fields["end"]:
         raise Wrong("a watched range is not empty")
+    if query.get("matching", MATCHING) != MATCHING:
+        raise Wrong("matching has the conditions of a query in JSON")
     if "since" in fields:
         raise Wrong("a version is one that an answer told")
 
@@ -286,6 +290,8 @@ def map_case(context, case):
         case.body = repaired_undo(case.body)
     if case.path in QUERY_PATHS:
         repaired_query(case)
+    if "matching" in (case.query or {}):
+        case.query = case.query | {"matching": MATCHING}
     if case.path == "/v1/version" and "time" in (case.query or {}):
         case.query = case.query | {"time": "2000-01-01T00:00:00Z"}
         case.query.pop("age_seconds", None)

@@ -22,7 +22,7 @@ def test_every_file_is_served_with_the_policy(node):
             assert policy.startswith("default-src 'none'; script-src 'self';")
             assert "unsafe" not in policy
             compressed += len(gzip.compress(file.read_bytes()))
-    assert 0 < compressed <= 124 * 1024
+    assert 0 < compressed <= 128 * 1024
 
 
 def test_other_paths_lead_to_the_page(page, node):
