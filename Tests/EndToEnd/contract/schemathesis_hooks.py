@@ -20,7 +20,7 @@ from operation_fields import (  # noqa: E402
     RULE, PATCHES, STEPS, STEP_PARAMETERS, STEP_PATHS, TAGS, VALUES, VALUE_BYTES, is_version, plain)
 from query_samples import QUERY_PATHS, is_sample, repaired_query  # noqa: E402
 from repairs import repaired, repaired_undo, repaired_lists, repaired_rule  # noqa: E402
-from twins import Wrong, decoded  # noqa: E402
+from twins import Wrong, decoded, without_nulls  # noqa: E402
 
 MATCHING = '{"columns":[{"name":"n","type":"int64"}],"where":[{"column":"n","op":"not_null"}]}'
 
@@ -323,12 +323,6 @@ def after_call(context, case, response):
         # Later requests would wait for its locks.
         url = f"{response.request.url.partition('?')[0]}/{response.json()['txn_id']}/rollback"
         urllib.request.urlopen(urllib.request.Request(url, method="POST")).close()
-
-
-def without_nulls(data):
-    if isinstance(data, dict):
-        return {name: without_nulls(value) for name, value in data.items() if value is not None}
-    return [without_nulls(value) for value in data] if isinstance(data, list) else data
 
 
 def is_valid_without_nulls(case):

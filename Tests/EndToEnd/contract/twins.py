@@ -1,4 +1,4 @@
-# Decodes the pairs `X` and `X_base64` of a request, for schemathesis_hooks.py.
+# Decodes the pairs `X` and `X_base64` of a request, and its nulls, for schemathesis_hooks.py.
 import base64
 import binascii
 import json
@@ -47,3 +47,9 @@ def from_base64(text):
     if base64.b64encode(data).decode().rstrip("=") != stripped:
         raise Wrong("the unused bits of base64 are zero")
     return data
+
+
+def without_nulls(data):
+    if isinstance(data, dict):
+        return {name: without_nulls(value) for name, value in data.items() if value is not None}
+    return [without_nulls(value) for value in data] if isinstance(data, list) else data
