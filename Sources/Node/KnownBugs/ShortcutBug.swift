@@ -28,6 +28,8 @@ package enum ShortcutBug: String, CaseIterable, Hashable, Sendable {
     case keyReadPassesLatch
     /// The same although a transaction with a range may write one of its keys.
     case keyReadPassesWideWrite
+    /// Before a split, a latest read misses a write although a client knows a later version.
+    case latestReadIgnoresPassedWrite
     /// A version counts as issued because a client has named it.
     case namedVersionIsIssued
     /// The pieces of a page are joined in the order of their arrival.

@@ -14,6 +14,7 @@ extension RegionRules {
     var issuedReadsWaitForGrant: Bool { !mutations.has(.issuedReadPassesGrant) }
     var keyReadsWaitForLatches: Bool { !mutations.has(.keyReadPassesLatch) }
     var keyReadsWaitForWideWrites: Bool { !mutations.has(.keyReadPassesWideWrite) }
+    var passedWritesCount: Bool { !mutations.has(.latestReadIgnoresPassedWrite) }
     var takersWaitForVerdicts: Bool { !mutations.has(.takerPassesVerdict) }
     var writersWaitForAllReaders: Bool { !mutations.has(.writerPassesSecondReader) }
     var writersStopLaterReaders: Bool { !mutations.has(.readersStarveWriter) }

@@ -147,10 +147,11 @@ extension Region {
         }
         if outcome.isReplayed { shard.counters.replays += 1 }
         shard.work.beginMember(of: round.group)
-        if recordBound(for: outcome.version) || round.sharesEntry {
+        if round.sharesEntry {
+            recordBound(for: outcome.version)
             joinNext(write, .transaction(outcome), at: now, on: &shard)
         } else {
-            answerUnchanged(write, .transaction(outcome), at: now, on: &shard)
+            answerWhenRecorded(outcome.version, write, .transaction(outcome), at: now, on: &shard)
         }
         return true
     }

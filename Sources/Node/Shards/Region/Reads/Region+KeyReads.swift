@@ -20,6 +20,7 @@ extension Region {
             else { return last }
             room -= count
         }
+        proposals.passWrites()
         return 0
     }
 }

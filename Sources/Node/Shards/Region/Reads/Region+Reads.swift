@@ -123,10 +123,12 @@ extension Region {
     /// Whether a latest read has to become a read at a version, because a write of its key may have
     /// a timestamp already. History that this prevents: (1) a put of `a` gets 10 and is not
     /// applied, (2) another region acknowledges `b` at 12, (3) that client reads the old `a`,
-    /// although the state at 11 has the new `a` with the old `b`.
+    /// although the state at 11 has the new `a` with the old `b`. With all versions in this
+    /// region, only a reply that has passed the put can tell 12.
     // Hot path: every read of one key, as far as the first condition. `inout` avoids a copy.
     private mutating func isBeingWritten(_ command: Command, on shard: inout ShardState) -> Bool {
-        guard case .transaction(let read) = command, range.sharesVersionedKeys,
+        guard case .transaction(let read) = command,
+            range.sharesVersionedKeys || proposals.hasPassedWrites && rules.passedWritesCount,
             let key = read.pointRead, rules.latestReadsWaitForWrites
         else { return false }
         // A failed store has released the keys of writes that may still commit.

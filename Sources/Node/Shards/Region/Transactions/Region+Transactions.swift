@@ -304,6 +304,7 @@ extension Region {
         if recordBound(for: version) {
             joinNext(write, outcome, at: now, on: &shard)
         } else {
+            proposals.passWrites()
             answerUnchanged(write, outcome, at: now, on: &shard)
         }
     }
