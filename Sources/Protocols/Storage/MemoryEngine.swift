@@ -32,12 +32,17 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
     private var refusal: StorageError?
     private var coldness = Coldness() { didSet { changeCount += 1 } }
     private let runs: MemoryRuns?
+    private let records: (any RecordCache)?
 
     /// The number of successful writes with sync.
     package private(set) var syncCount = 0
 
-    /// - Parameter runs: where scans keep runs of deleted keys; nil to keep none.
-    package init(runs: DeletedRuns? = nil) { self.runs = runs.map(MemoryRuns.init) }
+    /// - Parameters:
+    ///   - runs: where scans keep runs of deleted keys; nil to keep none.
+    ///   - records: where the point reads of views keep records; nil to keep none.
+    package init(runs: DeletedRuns? = nil, records: (any RecordCache)? = nil) {
+        (self.runs, self.records) = (runs.map(MemoryRuns.init), records)
+    }
 
     package func get(
         _ family: ColumnFamily, _ key: Key, tier: ReadTier
@@ -46,7 +51,7 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
     }
 
     package func view() -> any EngineView {
-        MemoryView(image: live, coldness: coldness, runs: runs?.ofNextView)
+        MemoryView(image: live, coldness: coldness, runs: runs?.ofNextView, records: records)
     }
 
     package var writeMark: UInt64? { changeCount }
@@ -62,6 +67,7 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
             throw error
         }
         if let runs, DeletedRuns.isChanged(by: batch) { runs.note(batch) }
+        try records?.changing(batch) { () throws(StorageError) in }
         live.apply(batch)
         guard sync else {
             unsynced.append(batch)
@@ -121,6 +127,8 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
     private func reopen(survivors: Int) {
         for batch in unsynced.prefix(survivors) { durable.apply(batch) }
         runs?.note(nil)
+        records?.beginWrite(nil)
+        records?.endWrite()
         live = durable
         unsynced.removeAll()
         fault = nil
@@ -226,9 +234,11 @@ struct MemoryImage: Sendable {
 final class MemoryView: EngineView {
     private let image: MemoryImage
     private let coldness: Coldness
+    private let records: (cache: any RecordCache, state: UInt64)?
     let deletedRuns: RunsOfView?
 
-    init(image: MemoryImage, coldness: Coldness, runs: RunsOfView?) {
+    init(image: MemoryImage, coldness: Coldness, runs: RunsOfView?, records: (any RecordCache)?) {
+        self.records = records.map { ($0, $0.settledState) }
         self.image = image
         self.coldness = coldness
         deletedRuns = runs
@@ -237,7 +247,26 @@ final class MemoryView: EngineView {
     func get(
         _ family: ColumnFamily, _ key: Key, tier: ReadTier
     ) throws(StorageError) -> Lookup {
-        image.get(family, key, tier: tier, coldness)
+        func search() throws(StorageError) -> Lookup {
+            image.get(family, key, tier: tier, coldness)
+        }
+        guard family == .raw, let records else { return try search() }
+        return try records.cache.record(of: key.bytes, inView: records.state, orElse: search)
+    }
+
+    func newest(of group: Key, tier: ReadTier) throws(StorageError) -> Lookup {
+        func search() throws(StorageError) -> Lookup { try scanNewest(of: group, tier: tier) }
+        guard let records else { return try search() }
+        return try records.cache.record(
+            of: group.bytes, isGroup: true, inView: records.state, orElse: search)
+    }
+
+    func showVersion(
+        from start: UnsafeRawBufferPointer, tier: ReadTier, _ visit: VersionVisitor
+    ) throws(StorageError) -> Bool {
+        guard let records else { return try seekVersion(from: start, tier: tier, visit) }
+        return try records.cache.showVersion(
+            from: start, of: self, in: records.state, tier: tier, visit)
     }
 
     func scan(

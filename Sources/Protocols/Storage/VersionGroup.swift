@@ -14,10 +14,12 @@ package enum VersionGroup {
     package static let all = KeyRange(prefix: Key([prefix]))
 
     /// The least stored key that a group can have.
-    package static func firstKey(of group: Key) -> Key {
+    package static func firstKey(of group: Key) -> Key { group.bytes.withUnsafeBytes(firstKey) }
+
+    package static func firstKey(of group: UnsafeRawBufferPointer) -> Key {
         var stored = Bytes()
-        stored.reserveCapacity(group.bytes.count + orderCount)
-        stored.append(contentsOf: group.bytes)
+        stored.reserveCapacity(group.count + orderCount)
+        stored.append(contentsOf: group)
         stored.appendUInt64(0)
         return Key(stored)
     }
@@ -31,6 +33,11 @@ package enum VersionGroup {
     /// The last eight bytes of a stored key, or of a result of `EngineView.newest`.
     package static func order(of stored: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
         UnsafeRawBufferPointer(rebasing: stored[(stored.count - orderCount)...])
+    }
+
+    /// The same bytes as a number, which is lower for a newer version.
+    package static func number(of stored: UnsafeRawBufferPointer) -> UInt64 {
+        UInt64(bigEndian: order(of: stored).loadUnaligned(as: UInt64.self))
     }
 
     /// A result of `EngineView.newest`.
@@ -56,6 +63,13 @@ extension EngineView {
     }
 
     package func showVersion(
+        from start: UnsafeRawBufferPointer, tier: ReadTier, _ visit: VersionVisitor
+    ) throws(StorageError) -> Bool {
+        try seekVersion(from: start, tier: tier, visit)
+    }
+
+    /// The same without a cache.
+    package func seekVersion(
         from start: UnsafeRawBufferPointer, tier: ReadTier, _ visit: VersionVisitor
     ) throws(StorageError) -> Bool {
         let outcome = try scanGroup(from: Key(Bytes(start)), tier: tier) { key, record in

@@ -5,9 +5,9 @@ internal import Storage
 
 final class NewestState: EngineView {
     private let database: RocksDatabase
-    private let records: RecordCache
+    private let records: LockedRecords
 
-    init(_ database: RocksDatabase, _ records: RecordCache) {
+    init(_ database: RocksDatabase, _ records: LockedRecords) {
         self.database = database
         self.records = records
     }

@@ -34,7 +34,7 @@ package final class RocksEngine: KeyValueEngine, @unchecked Sendable {
     let space: SpaceGate
     let options: RocksOptions
     /// The cache for point reads of the family `raw`.
-    let records: RecordCache
+    let records: LockedRecords
     let runs = LockedRuns()
     private let newestState: NewestState
     private let writer: Mutex<Writer>
@@ -54,7 +54,7 @@ package final class RocksEngine: KeyValueEngine, @unchecked Sendable {
     ) throws(StorageError) {
         space = SpaceGate(path: path, quota: options.quota)
         self.options = options
-        records = RecordCache(byteCount: options.recordCacheBytes)
+        records = LockedRecords(byteCount: options.recordCacheBytes)
         database = try RocksDatabase(
             path: path, options: options, creating: creating, readOnly: readOnly, lease: lease)
         newestState = NewestState(database, records)

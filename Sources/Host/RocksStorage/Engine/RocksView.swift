@@ -15,14 +15,14 @@ private import Synchronization
 final class RocksSnapshot: @unchecked Sendable {
     let database: RocksDatabase
     let pointer: OpaquePointer
-    fileprivate let records: RecordCache
+    fileprivate let records: LockedRecords
     /// The snapshot has all writes up to this state of `records`, and perhaps later ones.
     fileprivate let state: UInt64
     fileprivate let runs: RunsOfView
     private let failpoints: FailpointRegistry
 
     init(
-        _ database: RocksDatabase, _ records: RecordCache, _ failpoints: FailpointRegistry,
+        _ database: RocksDatabase, _ records: LockedRecords, _ failpoints: FailpointRegistry,
         runs: RunsOfView
     ) {
         (self.database, self.records, self.failpoints, self.runs) = (
@@ -76,51 +76,11 @@ final class RocksView: EngineView {
         }
     }
 
-    /// Most reads want the newest version of the view, and only that one is cached.
-    // Hot path: every row that a query finds through an index.
     func showVersion(
         from start: UnsafeRawBufferPointer, tier: ReadTier, _ visit: VersionVisitor
     ) throws(StorageError) -> Bool {
-        let group = VersionGroup.shared(by: start)
-        var isShown = false
-        func offer(_ order: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer) {
-            isShown = compareBytes(order, VersionGroup.order(of: start)) >= 0
-            if isShown { visit(order, record) }
-        }
-        switch snapshot.records.known(group, isGroup: true, in: snapshot.state) {
-        case .found(let newest)?:
-            newest.withUnsafeBytes { newest in
-                let record = newest.dropLast(VersionGroup.orderCount)
-                offer(VersionGroup.order(of: newest), UnsafeRawBufferPointer(rebasing: record))
-            }
-        case .missing?: return true
-        case .notCached?, nil:
-            let outcome = try cacheNewest(of: Key(Bytes(group)), tier: tier, offer)
-            guard outcome == .stopped else { return outcome == .complete }
-        }
-        if isShown { return true }
-        let outcome = try scanGroup(from: start, tier: tier) { key, record in
-            visit(VersionGroup.order(of: key), record)
-            return .stop
-        }
-        return outcome != .notCached
-    }
-
-    private func cacheNewest(
-        of group: Key, tier: ReadTier, _ visit: VersionVisitor
-    ) throws(StorageError) -> ScanOutcome {
-        let (records, state) = (snapshot.records, snapshot.state)
-        let outcome = try scanGroup(from: VersionGroup.firstKey(of: group), tier: tier) {
-            key, record in
-            if key.count + record.count <= RecordCache.entryBytesMax {
-                let newest = VersionGroup.joined(record, withOrderOf: key)
-                records.keep(newest, of: group.bytes, isGroup: true, in: state)
-            }
-            visit(VersionGroup.order(of: key), record)
-            return .stop
-        }
-        if outcome == .complete { records.keep(nil, of: group.bytes, isGroup: true, in: state) }
-        return outcome
+        try snapshot.records.showVersion(
+            from: start, of: self, in: snapshot.state, tier: tier, visit)
     }
 
     // MARK: Scans

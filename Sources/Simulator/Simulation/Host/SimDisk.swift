@@ -50,8 +50,7 @@ struct SimDisk {
     }
 
     let log = MemoryLog()
-    /// Two deleted keys make a run, so that the few keys of a world have some.
-    let engine = MemoryEngine(runs: DeletedRuns(recordsPerRun: 3))
+    let engine: MemoryEngine
     private(set) var logQueue = SimQueue<LogItem>()
     private(set) var dataQueue = SimQueue<DataItem>()
     private var order = InstallOrder<LogItem>()
@@ -72,7 +71,11 @@ struct SimDisk {
     var failsNext: Part?
     private(set) var rules: DiskRules
 
-    init(rules: DiskRules) { self.rules = rules }
+    init(rules: DiskRules) {
+        self.rules = rules
+        // Two deleted keys make a run, so that the few keys of a world have some.
+        engine = MemoryEngine(runs: DeletedRuns(recordsPerRun: 3), records: rules.exactCache())
+    }
 
     /// A copy of the directory of a stopped store.
     func cloned() -> SimDisk {

@@ -93,6 +93,12 @@ struct DiskRules {
         return batch
     }
 
+    /// The cache gives a read the record that a search of its view would find.
+    func exactCache() -> any RecordCache {
+        guard let bug, HostBug.ofRecords.contains(bug) else { return SimRecords() }
+        return WrongRecords(bug)
+    }
+
     /// A flush writes out all column families (docs/dev/bugs-of-other-systems.md rows 58 and 59).
     func flushEverything(in engine: MemoryEngine) {
         switch bug {

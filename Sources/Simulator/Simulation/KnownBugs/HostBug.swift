@@ -82,6 +82,20 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
     case recoveryKeepsHistory
     /// Each survivor of a lost majority recovers by its own description alone.
     case survivorsPlanAlone
+    /// The cached newest version of a key answers a read at an earlier version.
+    case cachedRecordIgnoresVersion
+    /// A record that was cached after a write answers a view from before it.
+    case laterRecordAnswersView
+    /// A view from before a write caches the record that the write has replaced.
+    case earlierViewFillsCache
+    /// Cached records remain after the deletion of a range, or after a snapshot.
+    case cachedRecordOutlastsRange
+
+    /// The bugs of the cache of records.
+    static let ofRecords: [HostBug] = [
+        .cachedRecordIgnoresVersion, .laterRecordAnswersView, .earlierViewFillsCache,
+        .cachedRecordOutlastsRange,
+    ]
 
     /// The bugs that need a replica to move.
     static let ofPlacement: [HostBug] = [
@@ -137,7 +151,9 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
             .tagChangesAtRestart, .clientsPassAsStores,
             .probesOvertake, .respondedTwice, .snapshotLacksTime, .destructionSkipsFlush,
             .erasureEndsEarly, .firstRegionIsFoundedAgain, .expiryIsNotSuspended,
-            .recoveryKeepsHistory, .survivorsPlanAlone, .copiesAreAccepted, .copiesSkipAbsentStores:
+            .recoveryKeepsHistory, .survivorsPlanAlone, .copiesAreAccepted, .copiesSkipAbsentStores,
+            .cachedRecordIgnoresVersion, .laterRecordAnswersView, .earlierViewFillsCache,
+            .cachedRecordOutlastsRange:
             nil
         }
     }

@@ -172,6 +172,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
             isOfVersions = mutation.isOfVersions
         }
         if case .shortcut = self { isOfVersions = true }
+        if case .host(let bug) = self { isOfVersions = HostBug.ofRecords.contains(bug) }
         let seconds: Int64 = isOfCluster ? 4 : isOfExpiry || needsTwoPhases ? 3 : 1
         var options = WorldOptions(seed: seed, duration: .seconds(seconds))
         // Enough clients for frequent conflicts.

@@ -8,7 +8,7 @@ import Synchronization
 import Testing
 
 @Suite struct RecordCacheTests {
-    private let cache = RecordCache(byteCount: 1 << 20)
+    private let cache = LockedRecords(byteCount: 1 << 20)
     private let key = Bytes("rkey".utf8)
 
     /// Whether a read had to search; what it finds is `record`.
@@ -60,7 +60,7 @@ import Testing
         for changesAll in [false, true] {
             _ = try cache.record(of: key) { () throws(StorageError) in
                 if changesAll {
-                    try cache.changingAll { () throws(StorageError) in }
+                    try cache.changing(nil) { () throws(StorageError) in }
                 } else {
                     try cache.changing(write) { () throws(StorageError) in }
                 }
@@ -103,7 +103,7 @@ import Testing
 
     @Test func otherRecordsAreNotMistakenForIt() throws {
         // So small that they replace each other.
-        let cache = RecordCache(byteCount: 4 << 10)
+        let cache = LockedRecords(byteCount: 4 << 10)
         for round in 0..<3 {
             for number in 0..<50 {
                 let name = Bytes("r\(number)".utf8)
@@ -128,7 +128,7 @@ import Testing
 
     @Test(arguments: [1, 300, 4_000]) func bytesLimitItAndUsedRecordsStay(size: Int) throws {
         let (limit, record) = (256 << 10, Bytes(repeating: 1, count: size))
-        let cache = RecordCache(byteCount: limit)
+        let cache = LockedRecords(byteCount: limit)
         let count = 4 * limit / (size + 100)
         for number in 0..<count {
             for name in [key, Bytes("r\(number)".utf8)] {
