@@ -100,16 +100,22 @@ extension RaftGroup {
         }
         leadership!.transfer = LeaderState.Transfer(
             target: target, deadline: now + settings.electionTimeout)
-        startTargetElection(into: &effects)
+        startTargetElection(at: now, into: &effects)
     }
 
     /// Asks the transfer target to campaign after it has persisted the whole log
     /// (docs/dev/bugs-of-other-systems.md row 13). From then on the target can be elected at any
     /// time, even if the message is late, because the promises to this leader do not bind its
     /// voters. So the leader has no lease for the rest of the term.
-    mutating func startTargetElection(into effects: inout RaftEffects) {
+    ///
+    /// It first waits for the commit, so that its clients get an outcome. History: (1) the target
+    /// has a write before the leader has synced it, (2) the target is elected, and removes this
+    /// replica, (3) nobody tells it of the commit. The wait takes at most half of the transfer's
+    /// time, because the leader's disk may be the reason for the transfer.
+    mutating func startTargetElection(at now: Instant, into effects: inout RaftEffects) {
         guard let transfer = leadership?.transfer,
-            leadership!.progress(of: transfer.target)?.match == trail.lastIndex
+            leadership!.progress(of: transfer.target)?.match == trail.lastIndex,
+            commit == trail.lastIndex || transfer.deadline <= now + settings.electionTimeout / 2
         else { return }
         leadership!.isLeaseGivenUp = true
         send(.timeoutNow, to: transfer.target, into: &effects)

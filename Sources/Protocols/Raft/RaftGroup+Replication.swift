@@ -144,7 +144,7 @@ extension RaftGroup {
                 through: index, logBegins: trail.first)
             if isProgress {
                 advanceCommit(at: now, into: &effects)
-                startTargetElection(into: &effects)
+                startTargetElection(at: now, into: &effects)
             }
         case .refused(let index, let hint):
             // The follower has no entry of a later term than the hint's at that index.
@@ -169,7 +169,7 @@ extension RaftGroup {
         leadership!.followers[place].measureLag(lastIndex: lastIndex, at: now)
         leadership!.followers[place].asleepSince = reply.isAsleep ? reply.beat.round : nil
         detectLoss(at: place)
-        if leadership!.transfer?.target == follower { startTargetElection(into: &effects) }
+        if leadership!.transfer?.target == follower { startTargetElection(at: now, into: &effects) }
         fallAsleep(at: now)
         finishConfirmedReads(at: now, into: &effects)
     }

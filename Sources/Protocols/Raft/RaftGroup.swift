@@ -162,7 +162,10 @@ package struct RaftGroup: Sendable {
             campaign?.record(id, isGranted: true)
             countVotes(at: now, into: &effects)
         }
-        if leadership != nil { advanceCommit(at: now, into: &effects) }
+        guard leadership != nil else { return }
+        let before = commit
+        advanceCommit(at: now, into: &effects)
+        if commit > before { startTargetElection(at: now, into: &effects) }
     }
 
     /// False if `turnEnded` would neither write nor send anything.
