@@ -38,9 +38,11 @@ struct CommandPath {
         guard let place = unknown else { return }
         let word = arguments[place]
         let siblings = Self.names(below: type)
-        let familiar = FamiliarWords.command(for: word).flatMap { siblings.contains($0) ? $0 : nil }
+        let familiar = FamiliarWords.command(for: word, among: siblings)
         if familiar == "export", place == 0 { throw wholeCopy(instead: word) }
-        let path = familiar == nil ? Self.elsewhere(word) : nil
+        // In other groups the operand is no key: `token delete a` must not lead to `delete a`.
+        let path =
+            familiar == nil && (names.isEmpty || names == ["kv"]) ? Self.elsewhere(word) : nil
         let sibling = familiar ?? NearestName.find(word, among: siblings)
         let meant = path ?? sibling.map { names + [$0] }
         let fact = path == nil ? word : (names + [word]).joined(separator: " ")

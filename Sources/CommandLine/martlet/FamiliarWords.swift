@@ -16,6 +16,8 @@ enum FamiliarWords {
         "serve": ["start", "run", "server", "daemon", "agent"],
         "stores": ["members", "member", "nodes", "peers"], "status": ["info", "stats"],
         "healthcheck": ["ping", "health"], "bench": ["benchmark"],
+        "create": ["add", "new"], "list": ["ls"], "remove": ["delete", "del", "drop", "rm"],
+        "revoke": ["delete", "del", "drop", "rm", "remove"],
     ]
 
     /// Host and port options of other programs. Martlet has one option for both.
@@ -45,8 +47,8 @@ enum FamiliarWords {
         ("--file", ["--out", "--output-file"]),
     ]
 
-    static func command(for word: String) -> String? {
-        commands.first { $0.value.contains(word.lowercased()) }?.key
+    static func command(for word: String, among names: [String]) -> String? {
+        names.first { commands[$0]?.contains(word.lowercased()) == true }
     }
 
     /// Returns the message for an unknown option that other programs have.

@@ -14,6 +14,10 @@ import Testing
             "export --url db1 > raw.ndjson && martlet kv export --url db1 > kv.ndjson"
         ),
         ("snapshot all.bak", "Did you mean backup?", "backup all.bak"),
+        ("token delete a", "unknown command delete. Did you mean revoke?", "token revoke a"),
+        ("index drop a", "Did you mean remove?", "index remove a"),
+        ("index ls", "Did you mean list?", "index list"),
+        ("index get a", "unknown command get\n", "index --help"),
         ("help ls", "Did you mean scan?", "help scan"),
         ("doctor --port 80", "'--port'. Did you mean '--listen'?", "doctor --listen 127.0.0.1:80"),
         (
