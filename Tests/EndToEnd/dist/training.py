@@ -10,14 +10,20 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from harness import Client, Cluster, Node
+from indexes.declared import Json, declare
 
 # Enough clients for requests to share syncs and messages, as they do on a busy node.
 CLIENTS_PER_NODE = 6
 # The rounds of each client, which together outweigh the start of the nodes by far.
 ROUNDS = 40
-# Each is a region. The last one has an index.
+# Each is a region. The last one has the indexes.
 TABLES = ("a/", "b/", "c/", "d/")
-COLUMNS = [{"name": "age", "type": "int64"}]
+NAME, TEAM = ({"name": name, "type": "text"} for name in ("name", "team"))
+AGE = {"name": "age", "type": "int64"}
+INDEXES = {
+    "name": {"columns": [NAME], "unique": True},
+    "oldest": {"columns": [TEAM, AGE | {"descending": True}]},
+}
 
 
 def load_raw_keys(cluster: Cluster) -> None:
@@ -30,10 +36,10 @@ def load_raw_keys(cluster: Cluster) -> None:
 
 
 def send_round(client: Client, keys: list[str], age: int) -> None:
-    row = {"age": age, "name": "x" * 80}
-    puts = [{"op": "put", "key": key, "value_json": row} for key in keys]
+    rows = {key: {"name": key, "team": f"t{age % 4}", "age": age, "note": "x" * 80} for key in keys}
+    puts = [{"op": "put", "key": key, "value_json": row} for key, row in rows.items()]
     gets = [{"op": "get", "key": key} for key in keys]
-    for key in keys:
+    for key, row in rows.items():
         client.succeed("PUT", f"/v1/kv/{key}", row)
     for key in keys * 3:
         client.succeed("GET", f"/v1/kv/{key}")
@@ -45,12 +51,30 @@ def send_round(client: Client, keys: list[str], age: int) -> None:
     version = client.succeed("GET", "/v1/version")["version"]
     client.succeed("POST", "/v1/commit", {"read_version": version, "ops": puts[:2]})
     begun = client.succeed("POST", "/v1/txns", {"ops": [gets[0] | {"lock": True}]})
-    client.succeed("POST", f"/v1/txns/{begun['txn_id']}/commit", {"ops": puts[:2]})
+    client.succeed("GET", f"/v1/kv/{keys[1]}?txn={begun['txn_id']}")
+    client.succeed("POST", f"/v1/batch?txn={begun['txn_id']}", {"ops": puts[1:2]})
+    client.succeed("POST", f"/v1/txns/{begun['txn_id']}/commit", {"ops": puts[:1]})
 
     table = TABLES[age % len(TABLES)]
     client.succeed("GET", f"/v1/scan?prefix={table}&limit=100")
-    where = [{"column": "age", "op": "eq", "value": str(age)}]
-    client.succeed("POST", "/v1/query", {"prefix": table, "columns": COLUMNS, "where": where})
+    send_queries(client, table, rows[keys[-1]])
+
+
+def send_queries(client: Client, table: str, row: Json) -> None:
+    """Sends a filter, lookups by a unique value, sorted pages and a count."""
+
+    def ask(prefix: str, member: str, **more: object) -> None:
+        where = [{"column": member, "op": "eq", "value": str(row[member])}]
+        query = {"prefix": prefix, "columns": [NAME, TEAM, AGE], "where": where}
+        client.succeed("POST", "/v1/query", query | more)
+
+    ask(table, "age")
+    oldest = [{"column": "age", "descending": True}]
+    for select in (["_key", "_value"], ["name", "age"]):
+        for _ in range(4):
+            ask(TABLES[-1], "name", select=select, limit=1)
+        ask(TABLES[-1], "team", select=select, order_by=oldest, limit=20)
+    ask(TABLES[-1], "team", aggregates=[{"op": "count"}])
 
 
 def load_versioned_keys(cluster: Cluster) -> None:
@@ -76,7 +100,8 @@ def main(folder: Path) -> None:
         for table in TABLES:
             cluster.split(table, "kv")
         cluster.spread_leaders()
-        cluster.succeed("PUT", "/v1/indexes/age", {"prefix": TABLES[-1], "columns": COLUMNS})
+        for name, index in INDEXES.items():
+            declare(cluster[0], index | {"prefix": TABLES[-1]}, name)
         load_raw_keys(cluster)
         load_versioned_keys(cluster)
 
