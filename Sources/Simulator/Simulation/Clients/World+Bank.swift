@@ -24,6 +24,7 @@ extension World {
         bank.tellers[teller].stream += 2
         bank.tellers[teller].exchange = exchange
         bank.tellers[teller].node = node.id
+        bank.tellers[teller].beganAt = bank.tellers[teller].beganAt ?? events.now
         post(
             .gateway(.request(exchange, request)), to: node.place(teller % node.cores.count),
             from: 2_000 + teller, delay: 50_000)
@@ -33,11 +34,14 @@ extension World {
         let teller = Int(exchange.slot - Bank.firstSlot)
         guard bank.tellers[teller].exchange == exchange else { return }
         bank.tellers[teller].exchange = nil
+        let beganAt = bank.tellers[teller].beganAt ?? events.now
         do throws(UnreadableResponse) {
             let isOver = try bank.answered(teller, response)
             if isOver {
-                // A background search can fill a small reader queue. The audit is repeated then.
-                if bank.hasLastAudit, response.status != 429 {
+                // The audit is repeated if a background search has filled a small reader queue, or
+                // if a merge over distant links has taken longer than this world keeps history.
+                let isExpired = response.status == 410 && beganAt + shape.historyKept < events.now
+                if bank.hasLastAudit, response.status != 429, !isExpired {
                     let isServed = response.status == 200
                     if !isServed { violate(.liveness, "after all faults, an audit was refused") }
                     bank.hasLastAudit = false

@@ -34,6 +34,7 @@ struct Bank {
         var task: Job?
         var exchange: ExchangeID?
         var node = 0
+        var beganAt: Instant?
         /// The highest version that any client received before the task began.
         var toldBefore: UInt64 = 0
         /// The transfers that were acknowledged before the task began.
