@@ -110,8 +110,8 @@ extension RaftGroup {
     ///
     /// It first waits for the commit, so that its clients get an outcome. History: (1) the target
     /// has a write before the leader has synced it, (2) the target is elected, and removes this
-    /// replica, (3) nobody tells it of the commit. The wait takes at most half of the transfer's
-    /// time, because the leader's disk may be the reason for the transfer.
+    /// replica, (3) the old leader never learns of the commit. The wait takes at most half of the
+    /// transfer's time, because the leader's disk may be the reason for the transfer.
     mutating func startTargetElection(at now: Instant, into effects: inout RaftEffects) {
         guard let transfer = leadership?.transfer,
             leadership!.progress(of: transfer.target)?.match == trail.lastIndex,
