@@ -4063,7 +4063,7 @@ components:
         delimiter_base64: { type: string, minLength: 1 }
         all: { type: boolean }
         dry_run: { type: boolean }
-        lock: { type: boolean, description: 'Only for a `get` in an open transaction. It locks the key. `lock_mode` does that in another mode than `exclusive`.' }
+        lock: { type: boolean, description: 'Only in a step of an open transaction. With `true`, a `get` locks its key; `lock_mode` does that in another mode than `exclusive`. With `false`, a `put` takes no lock.' }
         lock_mode: { $ref: '#/components/schemas/LockMode' }
         keep: { $ref: '#/components/schemas/LockMode' }
         must_be_absent: { type: boolean, description: Only for a `put` in an open transaction or its commit. That fails with `txn_conflict` if the key has a value. }
@@ -4279,6 +4279,7 @@ components:
         ops: { type: array, maxItems: 10000, items: { $ref: '#/components/schemas/KvOp' } }
         read_keys: { type: array, maxItems: 10000, items: { $ref: '#/components/schemas/KvKey' } }
         read_ranges: { type: array, maxItems: 10000, items: { $ref: '#/components/schemas/KvRange' } }
+        check_writes: { type: boolean, description: 'With `false`, the keys of `ops` may have changed since `read_version`.' }
       additionalProperties: false
       example: { ops: [{ op: put, key: acct/ada, value: '90' }] }
     StoredVersion:

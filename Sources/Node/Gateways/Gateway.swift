@@ -62,7 +62,7 @@ package struct Gateway {
     var deliveries: Deliveries
 
     var runs: HostedRuns
-    let commitLimits: CommitLimits
+    var commitLimits: CommitLimits
     /// Whether names also join for a leader that will refuse that. Only the simulator sets it.
     package var alwaysJoinsNames = false
     var commits = Coordinators<TwoPhaseCommit>()
@@ -160,6 +160,7 @@ package struct Gateway {
         case .peerLost(let store): lost(store, at: now, into: &effects)
         case .levels(let levels):
             routing.learn(levels)
+            commitLimits.allowsBulk = !levels.hasStore(below: .release8)
             lostStores.forget(connectedIn: levels)
         case .scraped(let token, let scrape): scraped(token, scrape, at: now, into: &effects)
         case .failpoints(let token, let states):

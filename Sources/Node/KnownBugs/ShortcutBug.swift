@@ -62,6 +62,8 @@ package enum ShortcutBug: String, CaseIterable, Hashable, Sendable {
     case commitWaitHasNoEnd
     /// A step compares with its first locks, and then waits for another one.
     case comparisonPrecedesLock
+    /// The seek for the next stored key passes deletions.
+    case gapContainsDeletion
     /// A write of a batch passes a lock that has stopped an earlier write of its key.
     case batchPassesStoppedWrite
     /// The members of a group go into several entries, and build on those in flight.

@@ -88,6 +88,10 @@ package struct OpenCall: Hashable, Sendable {
     package var modes: [Int: LockMode] = [:]
     /// The places of the puts whose keys must be absent.
     package var creations: Set<Int> = []
+    /// The places of the puts that take no lock.
+    package var unlockedPuts: Set<Int> = []
+    /// Whether the writes in the body of a commit count as reads.
+    package var checksWrites = true
     package var wait = Duration.seconds(Limits.keyWaitSeconds)
     /// In the commit of a subject, the keys that its current JWT may write, in ascending ranges.
     package var writable: [KeyRange]?
@@ -100,6 +104,7 @@ package struct OpenCall: Hashable, Sendable {
 
     /// The level that all stores need for its options.
     package var level: ProgramLevel {
+        if !unlockedPuts.isEmpty || !checksWrites { return .release8 }
         if writable != nil { return .release7 }
         let compares = (kind == .begin || kind == .step) && !work.comparisons.isEmpty
         if compares || !modes.isEmpty || !creations.isEmpty { return .release6 }

@@ -32,6 +32,9 @@ struct StepLocks {
                 guard let locked = call.modeOfGet(at: place, in: buffer) else { continue }
                 (need.mode, need.isRequired) = (locked, true)
                 need.isRead = buffer.writes[key] == nil && !written.contains(key)
+            case .put where call.unlockedPuts.contains(place):
+                written.add(key)
+                continue
             case _ where operation.isWrite:
                 need.isRead =
                     operation.traits.reads && buffer.writes[key] == nil && !written.contains(key)
@@ -72,6 +75,18 @@ package struct LockReturn: Sendable {
     package var weakened: [LockedKey] = []
 
     package init() {}
+
+    /// Gives up the locks of these keys in the buffer, and weakens the others to their modes.
+    init(_ keys: Set<Key>, keeping modes: [Key: LockMode], in buffer: inout OpenBuffer) {
+        released = keys.sorted()
+        buffer.forgetLocks(keys)
+        for (key, mode) in modes.sorted(by: { $0.key < $1.key }) {
+            guard var lock = buffer.lock(of: key) else { continue }
+            lock.settle(as: mode)
+            buffer.note(lock)
+            weakened.append(lock)
+        }
+    }
 
     package var isEmpty: Bool { released.isEmpty && weakened.isEmpty }
 }

@@ -111,7 +111,7 @@ package struct StepRun: Sendable {
         // The failure of a patch is a read. History without its lock: (1) a patch finds no value,
         // (2) another client creates the key, (3) the first one puts a new value over it.
         guard !hasFailedPatch else { return LockReturn() }
-        return Self.giveUp(Set(newLocks.keys), keeping: formerModes, in: &buffer)
+        return LockReturn(Set(newLocks.keys), keeping: formerModes, in: &buffer)
     }
 
     /// Returns the locks to give up after a success. A written key keeps its lock.
@@ -121,22 +121,7 @@ package struct StepRun: Sendable {
         let modes = keptModes.filter { key, mode in
             buffer.writes[key] == nil && mode < buffer.lock(of: key)?.mode ?? mode
         }
-        return Self.giveUp(keys, keeping: modes, in: &buffer)
-    }
-
-    private static func giveUp(
-        _ keys: Set<Key>, keeping modes: [Key: LockMode], in buffer: inout OpenBuffer
-    ) -> LockReturn {
-        var returned = LockReturn()
-        returned.released = keys.sorted()
-        buffer.forgetLocks(keys)
-        for (key, mode) in modes.sorted(by: { $0.key < $1.key }) {
-            guard var lock = buffer.lock(of: key) else { continue }
-            lock.settle(as: mode)
-            buffer.note(lock)
-            returned.weakened.append(lock)
-        }
-        return returned
+        return LockReturn(keys, keeping: modes, in: &buffer)
     }
 
     // MARK: Comparisons
@@ -178,14 +163,15 @@ package struct StepRun: Sendable {
         _ buffer: borrowing OpenBuffer, _ regions: RegionMap, at now: Instant
     ) -> [Command] {
         var rest = wanted
-        let waits = call.wait > .zero
-        awaited =
-            rest.takePiece(by: regions, limit: waits ? Self.keysAtOnce : Self.commandsAtOnce) ?? []
+        // A command ends at its first busy key. Where there is one, there are often more.
+        let areJoined = busyKeys.isEmpty
+        let limit = areJoined ? Self.keysAtOnce : Self.commandsAtOnce
+        awaited = rest.takePiece(by: regions, limit: limit) ?? []
         for lock in awaited {
             if buffer.lock(of: lock.key) == nil { newLocks.add(lock.key) }
             if let mode = lock.upgradedFrom { formerModes[lock.key] = mode }
         }
-        let groups = waits ? [Array(awaited)] : awaited.map { [$0] }
+        let groups = areJoined ? [Array(awaited)] : awaited.map { [$0] }
         // History: (1) a comparison holds, (2) a further lock waits, (3) its holder changes the
         // compared key, (4) the step succeeds.
         let isLast = rest.isEmpty && groups.count == 1
@@ -216,7 +202,11 @@ package struct StepRun: Sendable {
         for (place, outcome) in zip(commands.indices, outcomes) where failure == nil {
             if isPartial, again[place] { continue }
             switch CommandObstacle(outcome, of: commands[place]) {
-            case .busy(let key) where call.wait == .zero: busyKeys.insert(key)
+            case .busy(let key) where call.wait == .zero:
+                busyKeys.insert(key)
+                // The leader may have granted any of the others. They stay in `newLocks`, so a
+                // failure releases them.
+                if sent.count > commands.count { wanted = sent.filter { $0.key != key } + wanted }
             // `busy` is a timeout too, because earlier keys may have used up the step's wait.
             case .busy(let key), .timedOut(let key):
                 failure = OpenReport(.lockTimeout, uses: [KeyUse(call.id, key)])

@@ -54,6 +54,8 @@ extension Limits {
     package static let keptIntentBytesPerRegion = 8 << 20
     /// Bytes of the values of a small part. A reader thread encodes the prewrite of a larger one.
     package static let smallPartBytes = 8 << 10
+    /// Number of checked keys from which on a seek for the next stored key may pay (`GapSearch`).
+    package static let keysForGapSearch = 64
     /// Number of decisions after which a transaction that expiries have overtaken each time takes
     /// locks. Outside region 1 the first decision uses the time of an earlier grant.
     package static let decisionsWithoutLocks = 3
@@ -72,6 +74,7 @@ package struct RuleLimits: Hashable, Sendable {
     package var versionsPerQueryStep = Limits.versionsPerQueryStep
     package var keptIntentBytes = Limits.keptIntentBytes
     package var keysPerUndo = Limits.keysPerUndo
+    package var keysForGapSearch = Limits.keysForGapSearch
     package var visitsPerSectionStep = Limits.visitsPerSectionStep
     package var indexEntryBytesPerPart = Limits.indexEntryBytesPerPart
     /// Whether the step of a query pauses, or ends with `notCached`, instead of becoming long.

@@ -169,8 +169,9 @@ def lists(trial):
 
 
 def sizes_of_parts(trial):
-    """The sizes at which a transaction begins to commit in two phases, or has another part."""
-    for count, size in (1000, 0), (1001, 0), (2, MIB // 2 - 100), (2, MIB // 2 + 100), (3, MIB):
+    """The sizes at which a transaction becomes a bulk commit, or has another part."""
+    sizes = [(2, MIB // 2 - 100), (2, MIB // 2 + 100), (3, MIB - 100), (3, MIB), (10_000, 320)]
+    for count, size in (1000, 0), (1001, 0), (10_000, 0), *sizes:
         step = trial.random.choice([1, 2])
         ops = [put(draft(number * step), "v" * size) for number in range(count)]
         trial.expect(None, "POST", "/v1/txn", {"then": ops})

@@ -48,6 +48,8 @@ import Transactions
         call.work.then = [.get(key), .put(key, [], timeToLive: nil, returnPrevious: false)]
         call.lockRead(at: 0, as: .shared)
         call.creations = [1]
+        var (unlocked, blind) = (call, OpenCall(.commit, id))
+        (unlocked.unlockedPuts, blind.checksWrites) = ([1], false)
         var lock = LockedKey(key, .exists).upgraded(to: .update)
         lock.since = Timestamp(rawValue: 7)
         var commit = Transaction(then: [], identity: id.identity)
@@ -62,8 +64,10 @@ import Transactions
             .reserve(RangeReservation(range, by: id, cutoff: WallTime(milliseconds: 3))),
             .unreserve(id, range), .call(OpenCall(.search, id)), .call(call),
             .weaken(id, range, [key], to: .exists), commitCall([]), commitCall([.all]),
+            .call(unlocked), .call(blind),
         ]
-        #expect(steps.map { Command.open($0).level.number } == [9, 9, 9, 9, 10, 10, 11, 11])
+        #expect(
+            steps.map { Command.open($0).level.number } == [9, 9, 9, 9, 10, 10, 11, 11, 12, 12])
         let holds = [KeyHold(.commit, [LockedKey(key), lock], by: id), KeyHold(.wait, [], by: id)]
         let commands = steps.map(Command.open) + holds.map(Command.transaction(commit).with)
         let request = RegionRequest(number: 1, deadline: Samples.now, commands: commands)

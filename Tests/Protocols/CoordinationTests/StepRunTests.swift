@@ -8,21 +8,22 @@ import Transactions
 
 @Suite struct StepRunTests {
     @Test func aStepWithoutAWaitRepeatsTheKeysThatALeaderHasRefused() {
-        let keys = [Key([1]), Key([2])]
+        let keys = [Key([1]), Key([2]), Key([3])]
         var call = OpenCall(.step, OpenID(anchor: .least))
         (call.work.then, call.wait) = (keys.map { .delete($0, returnPrevious: false) }, .zero)
         var buffer = OpenBuffer()
         var run = StepRun(call, in: buffer, limits: OpenLimits(), comparing: .apart, until: .origin)
         let taken = Outcome.transaction(TransactionOutcome(version: .zero, results: []))
         var asked: [[Key]] = []
-        for outcomes in [[.refused(.noLeader), taken], [taken]] {
+        let busy = Outcome.commitStep(.held(keys[0]))
+        for outcomes in [[busy], [.refused(.noLeader), taken], [taken]] {
             guard case .lock(let commands) = run.next(in: &buffer, by: RegionMap(), at: .origin)
             else { break }
             asked.append(run.awaited.map(\.key))
             run.receive(locks: outcomes, of: commands, in: &buffer)
         }
-        #expect(asked == [keys, [keys[0]]])
-        #expect(buffer.locks.map(\.key) == keys)
+        #expect(asked == [keys, [keys[1], keys[2]], [keys[1]]])
+        #expect(buffer.locks.map(\.key) == [keys[1], keys[2]])
     }
 
     /// Locks its keys and compares key 9.
@@ -67,8 +68,8 @@ import Transactions
         (0..<count).map { .delete(Key([1, UInt8($0)]), returnPrevious: false) }
     }
 
-    @Test func onlyTheLastCommandCompares() {
-        var step = Step(Self.deletes(StepRun.keysAtOnce + 1))
+    @Test(arguments: [true, false]) func onlyTheLastCommandCompares(waits: Bool) {
+        var step = Step(Self.deletes(StepRun.keysAtOnce + 1), waits: waits)
         #expect(step.lock() == [false, true])
         #expect(step.status() == .open)
     }
@@ -83,16 +84,27 @@ import Transactions
         #expect(returned.released == [Key([1, 0]), Key([1, 1])])
     }
 
+    @Test func aFailureAfterABusyKeyReleasesAllKeysOfItsCommand() {
+        var step = Step(Self.deletes(3), waits: false)
+        for outcome in [Outcome.commitStep(.held(Key([1, 2]))), .refused(.deadlineExceeded)] {
+            guard case .lock(let commands) = step.next() else { break }
+            step.run.receive(locks: commands.map { _ in outcome }, of: commands, in: &step.buffer)
+        }
+        #expect(step.status() == .refused)
+        let returned = step.run.takeBack(in: &step.buffer)
+        #expect(returned.released == (0..<3).map { Key([1, $0]) })
+    }
+
     @Test func aBusyKeyLeavesTheComparisonsToARead() {
         var step = Step(Self.deletes(1), waits: false)
         #expect(step.lock(with: .commitStep(.held(Key([1, 0])))) == [true])
         #expect(step.status() == nil)
     }
 
-    @Test func laterReadsIndependentLocksAndEarlierLeadersCompareApart() {
+    @Test func laterReadsAndEarlierLeadersCompareApart() {
         for var step in [
             Step(Self.deletes(1) + [.get(Key([2]))]), Step(Self.deletes(1) + [.count(.all)]),
-            Step(Self.deletes(2), waits: false), Step(Self.deletes(1), comparing: .apart),
+            Step(Self.deletes(1), comparing: .apart),
         ] {
             #expect(Set(step.lock()) == [false])
             #expect(step.status() == nil)

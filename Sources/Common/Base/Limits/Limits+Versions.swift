@@ -59,6 +59,13 @@ extension Limits {
     package static let keysPerPart = 1_000
     /// Bytes of keys and values in one part, for the same reason. One value may be larger.
     package static let bytesPerPart = 1 << 20
+    /// Maximum number of plain writes that commit in one phase within a region, and their size in
+    /// bytes. A reader thread encodes them, and an event loop needs about 20 ms for the rest.
+    package static let keysPerBulkCommit = 10_000
+    package static let bytesPerBulkCommit = 3 << 20
+    /// Bytes of the bulk commits that the leaders of one core carry out at a time. Each is compared
+    /// with the others, and several may share a turn.
+    package static let bulkBytesPerCore = 3 * bytesPerBulkCommit
     /// Number of parts that a coordinator sends at a time: one is decided while one is written.
     package static let partsInFlight = 2
     /// Maximum number of parts in an async commit. The primary lock names all of them, and a

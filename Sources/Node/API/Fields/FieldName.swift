@@ -68,7 +68,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case fromStoreID, toStoreID
     case path
     case stateLock, stateLockID
-    case transaction, lock, endsWithConnection, reserve, lockMode, keep, mustBeAbsent
+    case transaction, lock, endsWithConnection, reserve, lockMode, keep, mustBeAbsent, checkWrites
     case store, token, event, watches, level, slow, seconds
     case index, paged, matching, unique, perFolder
     case jwt, issuer, audience, audienceClaim, claims, anySubject, keySetURL, keySet, authorities
@@ -151,6 +151,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .lockMode: "lock_mode"
         case .keep: "keep"
         case .mustBeAbsent: "must_be_absent"
+        case .checkWrites: "check_writes"
         case .ranges: "ranges"
         case .bytes: "bytes"
         case .consistency: "consistency"

@@ -129,7 +129,11 @@ extension OpenCall {
                         + "unlock. Read with a lock, and put what you have computed.")
             }
             try element.refuseInStep(refused)
-            if let mode = try element.lockMode() { lockRead(at: index, as: mode) }
+            if case .put = operation {
+                if try element.flag(.lock) == false { unlockedPuts.insert(index) }
+            } else if let mode = try element.lockMode() {
+                lockRead(at: index, as: mode)
+            }
             if try element.flag(.mustBeAbsent) == true { creations.insert(index) }
             work.append(operation)
         }

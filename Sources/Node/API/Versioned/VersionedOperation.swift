@@ -101,7 +101,7 @@ enum VersionedOperation: String, CaseIterable {
         var allowed = operation.namesAlone
         allowed.insert(.operation)
         if isOpen, operation == .get { allowed.formUnion(FieldNames(.lock, .lockMode)) }
-        if isOpen, operation == .put { allowed.insert(.mustBeAbsent) }
+        if isOpen, operation == .put { allowed.formUnion(FieldNames(.mustBeAbsent, .lock)) }
         try fields.allowOnly(allowed, with: operation.description(fields.names, isOpen: isOpen))
         return (operation, try operation.read(fields))
     }

@@ -237,7 +237,7 @@ extension Router {
         let isOpen = open != nil
         let reads = FieldNames(.readVersion, .readKeys, .readRanges)
         let allowed = reads.union(
-            isOpen ? FieldNames(.operations, .compare) : FieldNames(.operations))
+            isOpen ? FieldNames(.operations, .compare, .checkWrites) : FieldNames(.operations))
         return try Self.readBody(request, allowed: allowed) { (_, fields) throws(Problem) in
             let version = try fields.timestamp(.readVersion)
             guard version != nil || isOpen && fields.names.isDisjoint(with: reads) else {
@@ -252,6 +252,10 @@ extension Router {
             ) {
                 (operation, element) throws(Problem) in
                 try element.refuseAllButWrites(operation)
+                guard !element.names.contains(.lock) else {
+                    throw element.mistake(
+                        .unknownField, .lock, "Only a step locks keys. Leave it out of the commit.")
+                }
                 if isOpen, try element.flag(.mustBeAbsent) == true {
                     creations.insert(writes.count)
                 }
@@ -278,6 +282,7 @@ extension Router {
             commit.comparisons = try Self.compare(fields)
             if var call = open {
                 (call.work, call.creations) = (commit, creations)
+                call.checksWrites = try fields.flag(.checkWrites) ?? true
                 return CommandRequest(call)
             }
             return CommandRequest(

@@ -120,7 +120,8 @@ extension Gateway {
     /// verdict. History that this prevents: (1) a transaction is acknowledged, and `b` is still
     /// locked, (2) a read of `b` skips the intent and returns the old value.
     ///
-    /// A blocked write has had no effect, because of expiries or a claim. It takes locks now.
+    /// A blocked write has had no effect, because of expiries, a claim or its size. It takes locks
+    /// now.
     mutating func repeatBlocked(
         _ handle: CommandExchange.Handle, at now: Now, into effects: inout Effects
     ) {
@@ -128,6 +129,12 @@ extension Gateway {
             case .transaction(var read)? = exchange.run.first
         else {
             return proceed(handle, with: [.refused(.deadlineExceeded)], at: now, into: &effects)
+        }
+        if commitLimits.bulkBytes(of: read) != nil {
+            let task = GatewayTask { [commitLimits, read, regions = routing.regions] in
+                TaskResult.cut(commitLimits.parts(of: read, in: regions), handle)
+            }
+            return effects.append(.compute(task))
         }
         if let plan = commitLimits.plan(of: exchange.run, in: routing.regions, needsLocks: true) {
             return beginCommit(plan, of: handle, at: now, into: &effects)
@@ -216,6 +223,13 @@ extension CommitLimits {
         return CommitPlan(
             transaction, limits: self, borders: regions.versionedBorders(in: run[0]),
             needsLocks: needsLocks, undone: undone)
+    }
+
+    /// Cuts a large transaction also within its ranges. That is too slow for an event loop.
+    func parts(of transaction: Transaction, in regions: RegionMap) -> CommitPlan? {
+        let ofRegions = regions.versionedBorders(in: .transaction(transaction))
+        let borders = Set(ofRegions + transaction.bordersOfParts(self)).sorted()
+        return CommitPlan(transaction, limits: self, borders: borders, needsLocks: true)
     }
 
     /// A step for which the client waits has at least as much time as the client.

@@ -1,7 +1,7 @@
 /// Lets ordinary writes wait for the locks of open transactions.
 ///
 ///     a leader returns it ─▶ it waits for one key, with a ticket ─▶ another key is busy ─┐
-///                  └─ it writes ranges, or has several parts ─▶ a coordinator adopts it ◀─┘
+///                  └─ it is large, or writes ranges ────────▶ a coordinator adopts it ◀─┘
 internal import API
 internal import Base
 internal import Commands
@@ -42,7 +42,9 @@ extension Gateway {
                 return hold(withTicket(rest, of: handle), of: handle, at: now, into: &effects)
             }
             send(withTicket(rest, of: handle), of: handle, at: now, into: &effects)
-        } else if work.hold == nil, !inParts, work.writtenFootprint.ranges.isEmpty {
+        } else if work.hold == nil, !inParts, commitLimits.bulkBytes(of: work) == nil,
+            work.writtenFootprint.ranges.isEmpty
+        {
             send(withTicket(exchange.run, of: handle), of: handle, at: now, into: &effects)
         } else {
             // Under the name of its ticket it keeps its place. The writes of a batch share theirs.

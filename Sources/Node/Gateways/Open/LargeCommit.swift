@@ -14,7 +14,9 @@ package struct CommitDraft: Sendable {
 
     func transaction(by rules: GatewayRules) -> Transaction {
         guard call.kind == .adopt else {
-            var commit = buffer.commit(of: call.id, with: call.work, newKeys: call.newKeys)
+            var commit = buffer.commit(
+                of: call.id, with: call.work, newKeys: call.newKeys, checksWrites: call.checksWrites
+            )
             commit.identity?.body = body
             return rules.checkingAllReads(commit)
         }
@@ -36,7 +38,7 @@ struct LargeCommit: Sendable {
         let handle: OpenTransactions.Handle
         let deadline: Instant
         let whole: Transaction
-        /// nil if it has only empty ranges, which need no parts.
+        /// nil if it commits in one phase.
         let plan: CommitPlan?
         /// Stored keys whose regions have to be looked up first.
         let soughtKeys: [Key]
@@ -52,9 +54,10 @@ struct LargeCommit: Sendable {
     /// Can be called on any thread.
     func plan() -> Planned {
         let transaction = draft.transaction(by: rules)
-        let ofRegions = routing.regions.versionedBorders(in: .transaction(transaction))
-        let borders = Set(ofRegions + transaction.bordersOfParts(limits)).sorted()
-        let plan = CommitPlan(transaction, limits: limits, borders: borders, needsLocks: true)
+        let isWhole =
+            limits.fitsOneEntry(transaction)
+            && routing.regions.route(ofAll: .transaction(transaction)) != nil
+        let plan = isWhole ? nil : limits.parts(of: transaction, in: routing.regions)
         return Planned(
             handle: handle, deadline: deadline, whole: transaction, plan: plan,
             soughtKeys: routing.isActive ? routing.keysToLookUp(for: transaction) : [])

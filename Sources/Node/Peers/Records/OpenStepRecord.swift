@@ -32,6 +32,8 @@ enum OpenStepRecord {
                 bytes.appendField(15, packed: call.creations.sorted().map { UInt64($0) })
                 bytes.appendField(16, bool: call.writable != nil)
                 for range in call.writable ?? [] { bytes.appendField(17, range: range) }
+                bytes.appendField(18, packed: call.unlockedPuts.sorted().map { UInt64($0) })
+                bytes.appendField(19, bool: !call.checksWrites)
             case .renew(_, let renewals) where renewals.count == 1:
                 bytes.appendField(1, varint: Kind.renew.rawValue)
                 append(renewals[0], to: &bytes)
@@ -94,6 +96,7 @@ enum OpenStepRecord {
         var (places, unlocks, keys): ([UInt64], [UInt64], [Key]) = ([], [], [])
         var (modePlaces, modes, creations): ([UInt64], [UInt64], [UInt64]) = ([], [], [])
         var (checksWrites, writable): (Bool, [KeyRange]) = (false, [])
+        var (unlockedPuts, hasBlindWrites): ([UInt64], Bool) = ([], false)
         while let field = try reader.next() {
             switch field.number {
             case 1: kind = try reader.varint(field)
@@ -113,6 +116,8 @@ enum OpenStepRecord {
             case 15: try reader.numbers(field, into: &creations)
             case 16: checksWrites = try reader.bool(field)
             case 17: writable.append(try reader.range(field))
+            case 18: try reader.numbers(field, into: &unlockedPuts)
+            case 19: hasBlindWrites = try reader.bool(field)
             default: try reader.skip(field)
             }
         }
@@ -123,6 +128,8 @@ enum OpenStepRecord {
             if checksWrites { call.writable = writable }
             call.lockingReads = Set(places.map { Int(clamping: $0) })
             call.creations = Set(creations.map { Int($0) })
+            call.unlockedPuts = Set(unlockedPuts.map { Int(clamping: $0) })
+            call.checksWrites = !hasBlindWrites
             for (place, mode) in zip(modePlaces, modes) {
                 call.modes[Int(clamping: place)] = try reader.lockMode(mode)
             }

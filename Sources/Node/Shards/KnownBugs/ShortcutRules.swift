@@ -36,6 +36,12 @@ extension RegionRules {
         return confirmsFailedConditions
     }
 
+    /// The view for a decision on a reader thread; nil lets the thread choose one.
+    @inline(__always)
+    func wrongView(of engine: any KeyValueEngine) -> (any EngineView)? {
+        mutations.has(.gapContainsDeletion) ? SeeksPassDeletions(engine.view()) : nil
+    }
+
     @inline(__always)
     func injectBug(
         beforeStoring decision: TransactionDecision, at version: Timestamp,
@@ -58,5 +64,35 @@ extension Region {
         var key = name.bytes
         key.appendUInt64(~version.rawValue)
         proposals.add { $0.delete(.raw, Key(key)) }
+    }
+}
+
+/// The known bug `gapContainsDeletion`.
+private final class SeeksPassDeletions: EngineView {
+    private let base: any EngineView
+
+    init(_ base: any EngineView) { self.base = base }
+
+    func get(_ family: ColumnFamily, _ key: Key, tier: ReadTier) throws(StorageError) -> Lookup {
+        try base.get(family, key, tier: tier)
+    }
+
+    func scan(
+        _ family: ColumnFamily, _ range: KeyRange, reverse: Bool, tier: ReadTier,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) -> ScanOutcome {
+        try base.scan(family, range, reverse: reverse, tier: tier, visit)
+    }
+
+    func scan(
+        _ range: KeyRange, reverse: Bool, deletionsMax: Int?,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) -> ScanOutcome {
+        var deleted = Bytes()
+        return try base.scan(range, reverse: reverse, deletionsMax: deletionsMax) { key, record in
+            let group = VersionGroup.shared(by: key)
+            if record.elementsEqual(VersionRecord.deletion) { deleted = Bytes(group) }
+            return group.elementsEqual(deleted) ? .more : visit(key, record)
+        }
     }
 }

@@ -4,6 +4,7 @@
 package import Base
 package import DequeModule
 internal import Messages
+internal import Transactions
 
 package struct CoreWork: Sendable {
     package var writes = Slab<WriteTask>()
@@ -11,6 +12,9 @@ package struct CoreWork: Sendable {
     var groups = WriteGroups()
     var pauses = GroupPauses()
     var buildTurns = BuildTurns()
+    var commits = CommitLimits()
+    /// The size of the bulk commits that have begun.
+    var bulkBytes = 0
     /// The waiters that the `KeyLocks` of all regions have woken in this turn.
     package var lockWakes = 0
     /// Taken in a loop at the end of each step: ten thousand waiters of one key must not become ten

@@ -38,6 +38,7 @@ package struct ShardSettings: Sendable {
     /// The host passes the same limits to the reads of its threads.
     package var rules = RuleLimits()
     package var feed = FeedLimits()
+    package var commits = CommitLimits()
     package var placement = PlacementOptions()
     package var mutations = Mutations()
 

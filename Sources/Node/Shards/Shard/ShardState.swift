@@ -90,6 +90,7 @@ struct ShardState {
         self.engine = engine
         self.settings = settings
         waitingReads = settings.waitingReads
+        work.commits = settings.commits
     }
 
     /// Since when the log's syncs are slow. All cores share the log.

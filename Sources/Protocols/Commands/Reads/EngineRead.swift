@@ -153,7 +153,8 @@ package enum EngineRead: Hashable, Sendable {
                 of: transaction, view ?? transaction.view(of: engine), wall: wall, tier: tier,
                 records: records, limits: limits, isWanted)
             guard case .decided(var decision) = ruling else { return .ruled(ruling) }
-            decision.writes.encodeInAdvance(in: records)
+            decision.writes.encodeInAdvance(
+                in: records, operations: max(transaction.then.count, transaction.otherwise.count))
             return .ruled(.decided(decision))
         case .commitStep(let step, let wall):
             let records = try time.group.records.withSections(in: engine.latest)

@@ -140,7 +140,10 @@ package struct OpenBuffer: Sendable {
     /// - Parameter body: the writes and reads of a client with a buffer of its own. As in an
     ///   optimistic commit its writes count as reads, except for keys that it has read with a lock.
     /// - Parameter newKeys: the keys of the body that must be absent.
-    package func commit(of id: OpenID, with body: Transaction, newKeys: [Key] = []) -> Transaction {
+    /// - Parameter checksWrites: false if the writes of the body do not count as reads.
+    package func commit(
+        of id: OpenID, with body: Transaction, newKeys: [Key] = [], checksWrites: Bool = true
+    ) -> Transaction {
         var absent = newKeys
         let own = writtenKeys(in: .all, limit: .max).map { key -> Transaction.Operation in
             let write = writes[key]
@@ -157,7 +160,7 @@ package struct OpenBuffer: Sendable {
         }
         var read = Transaction.Footprint(keys: Array(readKeys), ranges: Array(readRanges))
         if let more = body.readSet {
-            let written = Transaction(then: body.then).footprint
+            let written = Transaction(then: checksWrites ? body.then : []).footprint
             let new = KeySet(.init(keys: newKeys))
             read.keys += more.keys
             read.keys += written.keys.filter {

@@ -66,7 +66,14 @@ struct ConflictSearch {
     mutating func run(
         over footprint: Transaction.Footprint
     ) throws(StorageError) -> VersionReader.Ending {
+        var gaps = GapSearch(among: footprint.keys, with: reader)
         for key in footprint.keys where !isFull {
+            if try gaps?.hasNoRecord(key) == true {
+                guard meter.pass(byteCount: key.bytes.count, reader.isWanted) else {
+                    return .unwanted
+                }
+                continue
+            }
             let ending = try walk(VersionedSpace.versions(of: key), isOneKey: true)
             guard ending == .complete else { return ending }
         }

@@ -53,8 +53,18 @@ struct Evaluation {
     mutating func firstMismatch(
         of comparisons: [Transaction.Comparison]
     ) throws(Interruption) -> TransactionOutcome.Mismatch? {
+        var gaps = GapSearch(among: comparisons.lazy.map(\.key), with: reader)
         for (index, comparison) in comparisons.enumerated() {
             try look()
+            do throws(StorageError) {
+                if case .absent = comparison.expectation,
+                    try gaps?.hasNoRecord(comparison.key) == true
+                {
+                    continue
+                }
+            } catch {
+                throw .storage(error)
+            }
             let current = try value(of: comparison.key)
             guard try holds(comparison, for: current) else {
                 return TransactionOutcome.Mismatch(index: index, actual: current?.version)

@@ -48,6 +48,8 @@ package struct PendingWrites: Hashable, Sendable {
         var areDeletions = true
         var expiries: ClosedRange<WallTime>?
         var hull: KeyRange?
+        /// All written keys, if the `ChangeIndex` lists them.
+        var listed: [Key]?
         var entries: PendingEntries?
     }
 
@@ -77,6 +79,7 @@ package struct PendingWrites: Hashable, Sendable {
 
     /// The written keys, for the `ChangeIndex`.
     package var keys: CommittedKeys {
+        if let listed = encoded?.listed { return .listed(listed) }
         guard count > Limits.keysPerPart, let hull else { return .listed(order) }
         return .span(hull)
     }
@@ -89,19 +92,25 @@ package struct PendingWrites: Hashable, Sendable {
 
     /// Encodes the writes whose records do not depend on the version. A reader thread calls it for
     /// a complete decision, because an event loop would need 50 ms for the largest range delete.
-    package mutating func encodeInAdvance(in records: RegionRecords) {
+    /// - Parameter operations: the number of those that have caused the writes. Keys that a request
+    ///   names one by one may be far apart, and a watch would have to read their whole span.
+    package mutating func encodeInAdvance(in records: RegionRecords, operations: Int = 1) {
         guard order.count > Limits.keysPerPart, encoded?.count ?? 0 == 0 else { return }
+        func isTimed(_ write: Write) -> Bool {
+            if case .put(_, .after) = write { true } else { false }
+        }
         var (fixed, timed) = (PendingWrites(), PendingWrites())
-        for (key, write) in zip(order, values) {
-            if case .put(_, .after) = write {
-                timed.write(key, write)
-            } else {
-                fixed.write(key, write)
+        if values.contains(where: isTimed) {
+            for (key, write) in zip(order, values) {
+                if isTimed(write) { timed.write(key, write) } else { fixed.write(key, write) }
             }
+        } else {
+            (fixed.list, fixed.values) = (list, values)
         }
         var made = Encoded(
             count: fixed.count, costBytes: fixed.cost.bytes, areDeletions: fixed.areDeletions,
             expiries: fixed.expiries(from: Timestamp.zero.wall), hull: fixed.hull, entries: entries)
+        if order.count <= operations, cost.bytes <= Limits.entryBytes { made.listed = order }
         fixed.store(at: .zero, in: records, into: &made.batch)
         (encoded, list, values) = (made, timed.list, timed.values)
     }

@@ -12,20 +12,6 @@
 /// lock, a verdict and two steps, but the parts no longer ascend.
 package import Base
 
-/// The size of a part, and so of the largest transaction that commits in one phase.
-package struct CommitLimits: Hashable, Sendable {
-    package var keys: Int
-    package var bytes: Int
-    /// The timeout of a step for which no client waits.
-    package var stepTimeout = Limits.commitStepTimeout
-    package var open = OpenLimits()
-
-    package init(keys: Int = Limits.keysPerPart, bytes: Int = Limits.bytesPerPart) {
-        self.keys = keys
-        self.bytes = bytes
-    }
-}
-
 package struct CommitPlan: Sendable {
     package enum Branch: Hashable, Sendable {
         case then, otherwise
@@ -105,7 +91,9 @@ package struct CommitPlan: Sendable {
         _ transaction: Transaction, limits: CommitLimits, borders: [Key] = [],
         needsLocks: Bool = false, undone: KeyRange? = nil
     ) {
-        guard !borders.isEmpty || needsLocks || Self.mayExceed(limits, transaction),
+        guard
+            !borders.isEmpty || needsLocks
+                || Self.mayExceed(limits, transaction) && !limits.fitsOneEntry(transaction),
             transaction.isWrite, let items = Self.items(of: transaction, undone), !items.isEmpty
         else { return nil }
         isTooLarge = Self.crossTooMany(borders, items)

@@ -152,7 +152,10 @@ extension VersionedRequest.Comparison {
 }
 
 extension VersionedRequest.Operation {
-    func write(to json: inout JSONWriter, lock: String? = nil, mustBeAbsent: Bool = false) {
+    func write(
+        to json: inout JSONWriter, lock: String? = nil, mustBeAbsent: Bool = false,
+        skipsLock: Bool = false
+    ) {
         func bounds(_ range: KeyRange) {
             if range == .all, case .deleteRange = self { json.member("all", true) }
             if range.start != .least { json.member("start", range.start.bytes) }
@@ -175,6 +178,7 @@ extension VersionedRequest.Operation {
         case .put(let key, let value, let seconds):
             json.member("op", "put")
             if mustBeAbsent { json.member("must_be_absent", true) }
+            if skipsLock { json.member("lock", false) }
             json.member("key", key.bytes)
             json.member("value", value)
             if let seconds { json.member("ttl_seconds", seconds) }

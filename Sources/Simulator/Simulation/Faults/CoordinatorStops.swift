@@ -5,6 +5,7 @@
 /// needs a stored lock, and the next one waits until it is over. This part has its own random
 /// stream.
 package import Base
+internal import Transactions
 
 /// The parameters of two-phase commit. The defaults are those of production, without faults.
 package struct CommitShape: Sendable {
@@ -13,6 +14,8 @@ package struct CommitShape: Sendable {
     }
 
     var keysPerPart = Limits.keysPerPart
+    /// The keys of the largest bulk commit; zero for none.
+    var bulkKeys = 0
     var lockTimeToLive = Limits.lockTimeToLive
     var stepTimeout = Limits.commitStepTimeout
     /// The ways in which coordinators are stopped.
@@ -76,5 +79,11 @@ package struct CoordinatorStops {
             let others = (0..<shape.nodeCount).filter { $0 != node }
             return .cut(others.flatMap { Link.between(node, $0) }, nanoseconds: length)
         }
+    }
+}
+
+extension Shape {
+    mutating func allowBulk(keys: Int) {
+        (commits.bulkKeys, readerLimits.keysForGapSearch) = (keys, 1)
     }
 }

@@ -25,6 +25,7 @@ extension World {
             ownClockFor: TimeObserver.ownClockFor, timeRecordedEvery: TimeObserver.recordedEvery)
         settings.mutations = options.mutations
         settings.lockTimeToLive = shape.commits.lockTimeToLive
+        settings.commits = .init(keys: shape.commits.keysPerPart, bulkKeys: shape.commits.bulkKeys)
         settings.feed = shape.watches.limits
         settings.leaderTenure = shape.splits.leaderTenure
         if let placement = shape.placement {
@@ -74,7 +75,7 @@ extension World {
         guard node.hasStore else { return }
         chooseDisk(of: node)
         var settings = shardSettings(of: node)
-        var commitLimits = CommitLimits(keys: shape.commits.keysPerPart)
+        var commitLimits = settings.commits
         (commitLimits.stepTimeout, commitLimits.open) = (
             shape.commits.stepTimeout, shape.open.limits
         )

@@ -194,6 +194,7 @@ package struct Scenario {
         case "apply": shape.applyMicroseconds = UInt64(value)
         case "targeted-faults": shape.targetedFaultsOfTen = UInt64(value)
         case "part-keys": shape.commits.keysPerPart = value
+        case "bulk-keys": shape.allowBulk(keys: value)
         case "open-keys": shape.limitOpenTransactions(toKeys: value)
         case "replicas":
             shape.placement = PlacementShape()

@@ -58,6 +58,7 @@ struct OpenWorkload {
         for place in plan.indices {
             if plan[place].isLocking { plan[place].mode = generator.pick(modes) }
             plan[place].createsKeys = transfer == nil && generator.chance(1, in: 8)
+            plan[place].skipsLocks = plan[place].createsKeys && place.isMultiple(of: 2)
         }
         if generator.chance(1, in: 6),
             let key = VersionedRequest(then: plan[0].operations).footprint.keys.first

@@ -140,6 +140,10 @@ package struct WorldOptions: Sendable {
                 from: &ofServices)
         }
         if hasIndexes { drawn.drawIndexes(from: &ofServices) }
+        // A few keys stand for thousands.
+        if shape == nil, ofServices.chance(1, in: 3) {
+            drawn.allowBulk(keys: ofServices.pick(2...8))
+        }
         return (drawn, ofStops, ofSplits)
     }
 }

@@ -90,7 +90,7 @@ struct ListClient {
     /// Sometimes returns enough further writes to require two phases.
     private mutating func drawPadding() -> [String] {
         guard chance(oneIn: 4) else { return [] }
-        return (0..<onePhaseKeysMax).map { #"{"op":"put","key":"m\#(number)/\#($0)","value":""}"# }
+        return (0..<onePhaseKeysMax).map { #"{"op":"increment","key":"m\#(number)/\#($0)"}"# }
     }
 
     private mutating func readLatest(_ key: String) async throws {

@@ -42,6 +42,7 @@ private struct Store {
 private final class CountingView: EngineView {
     private let base: any EngineView
     let visits = Mutex(0)
+    let scans = Mutex(0)
 
     init(_ base: any EngineView) { self.base = base }
 
@@ -57,7 +58,8 @@ private final class CountingView: EngineView {
         _ family: ColumnFamily, _ range: KeyRange, reverse: Bool, tier: ReadTier,
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) -> ScanOutcome {
-        try base.scan(family, range, reverse: reverse, tier: tier) { key, record in
+        scans.withLock { $0 += 1 }
+        return try base.scan(family, range, reverse: reverse, tier: tier) { key, record in
             visits.withLock { $0 += 1 }
             return visit(key, record)
         }
@@ -186,5 +188,55 @@ private func delete(_ key: String) -> Transaction.Operation {
         _ = try store.commit(Transaction(then: (0..<100).map { put("m\($0)") }))
         let many = try store.commit(Transaction(then: [put("z")], readSet: readSet))
         #expect(many.count == Limits.conflictsNamed)
+    }
+}
+
+@Suite struct GapSearchTests {
+    private static let names = (1_000..<3_000).map { "k\($0)" }
+    private static let puts = names.map { put($0) }
+
+    private func scans(of transaction: Transaction, in store: Store) throws -> Int {
+        let view = CountingView(store.engine.view())
+        let reader = VersionReader(view, at: .newest, wall: store.wall, tier: .disk)
+        guard case .decided = try transaction.decide(with: reader) else { return -1 }
+        return view.scans.withLock { $0 }
+    }
+
+    @Test func oneSeekDecidesAllKeysBeforeAStoredOne() throws {
+        var store = Store()
+        _ = try store.commit(Transaction(then: [put("k2000x"), put("z")]))
+        let commit = Transaction(then: Self.puts, readSet: .init(version: store.version))
+        #expect(try scans(of: commit, in: store) == 2)
+        let absent = Self.names.map { Transaction.Comparison(Key(utf8: $0), .absent) }
+        #expect(try scans(of: Transaction(comparisons: absent, then: []), in: store) == 2)
+    }
+
+    @Test func itRestsAmongStoredKeys() throws {
+        var store = Store()
+        _ = try store.commit(Transaction(then: Self.puts))
+        let commit = Transaction(then: Self.puts, readSet: .init(version: store.version))
+        let seeks = try scans(of: commit, in: store) - Self.puts.count
+        #expect((1...Self.puts.count / 64).contains(seeks))
+    }
+
+    @Test(arguments: ["k1000", "k2000", "k2999"], [false, true])
+    func aDeletionEndsAGap(key: String, descends: Bool) throws {
+        var store = Store()
+        _ = try store.commit(Transaction(then: [put(key)]))
+        let commit = Transaction(
+            then: descends ? Self.puts.reversed() : Self.puts,
+            readSet: .init(version: store.version))
+        _ = try store.commit(Transaction(then: [delete(key)]))
+        let conflict = Conflict(Key(utf8: key), .delete, at: store.version)
+        #expect(try store.commit(commit) == [conflict])
+    }
+
+    @Test func anIntentEndsAGap() throws {
+        let store = Store()
+        var batch = WriteBatch()
+        batch.put(.raw, VersionedSpace.key(Key(utf8: "k2000"), at: .newest), Intent.encode(.delete))
+        try store.engine.write(batch, sync: false)
+        let absent = Self.names.map { Transaction.Comparison(Key(utf8: $0), .absent) }
+        #expect(try scans(of: Transaction(comparisons: absent, then: []), in: store) == -1)
     }
 }

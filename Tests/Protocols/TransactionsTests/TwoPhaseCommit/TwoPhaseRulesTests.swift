@@ -94,9 +94,11 @@ import Transactions
             return CommitPlan(Transaction(then: puts + more), limits: CommitLimits())?.anchors.count
         }
         #expect(partCount(keys: 1_000, valueBytes: 1, [.get(Key(utf8: "k1"))]) == nil)
-        #expect(partCount(keys: 1_001, valueBytes: 1) == 2)
+        #expect(partCount(keys: 1_001, valueBytes: 1, [.get(Key(utf8: "k1"))]) == 2)
+        #expect(partCount(keys: 10_000, valueBytes: 1) == nil)
+        #expect(partCount(keys: 10_001, valueBytes: 1) == 11)
         #expect(partCount(keys: 1, valueBytes: 4 << 20) == nil)
-        #expect(partCount(keys: 3, valueBytes: 600_000) == 3)
+        #expect(partCount(keys: 6, valueBytes: 600_000) == 6)
         #expect(partCount(keys: 1_001, valueBytes: 1, [.count(.all)]) == nil)
     }
 

@@ -12,6 +12,8 @@ extension Admission {
         var epoch: UInt64?
         /// `LockTable.generation` when a versioned write has passed the gate.
         var lockGeneration: UInt64?
+        /// Its share of `CoreWork.bulkBytes`; zero unless it is a bulk commit.
+        var bulkBytes: UInt32 = 0
     }
 
     package enum Turn: Hashable, Sendable {

@@ -8,7 +8,8 @@
 ///     raw range delete   ─▶ closes its range ─▶ older raw writes leave ─▶ `takeReadyRanges`
 ///     step of a delete across regions ─▶ one at a time ─▶ a prepare goes on like a range delete
 ///     transaction        ─▶ locks and other transactions ─▶ latches of its keys ─▶ begins
-///     prewrite           ─▶ the same ─▶ claims its lock ─▶ running transactions leave ─┐
+///     bulk commit        ─▶ begins at once, or is returned for two phases
+///     prewrite           ─▶ as a transaction ─▶ claims its lock ─▶ running ones leave ─┐
 ///     other commit step  ─▶ latch of its part ─▶ begins  ◀──────────────────────────────┘
 ///
 /// `Latches` orders the writes of a key, `RangeGate` closes raw ranges, `DeletionQueue` orders the
@@ -66,7 +67,11 @@ package struct Admission: Sendable {
             return take(LatchHold(slot: slot, .update), for: write, on: &work)
         case .rangeDeletion(let step):
             return enter(write, step, yieldsToSplit: splitBorder != nil, on: &work)
-        case .transaction(let transaction): return enter(write, transaction, at: now, on: &work)
+        case .transaction(let transaction):
+            if let size = work.commits.bulkBytes(of: transaction) {
+                return enter(write, bulk: transaction, size: size, on: &work)
+            }
+            return enter(write, transaction, at: now, on: &work)
         case .commitStep(.prewrite(let prewrite)) where prewrite.revisedAt == nil:
             return enter(write, prewrite, splitBorder: splitBorder, at: now, on: &work)
         case .commitStep(let step): return enter(write, step, at: now, on: &work)
@@ -152,10 +157,7 @@ package struct Admission: Sendable {
     private mutating func ticket(
         for transaction: Transaction, _ write: WriteTask.Handle, on work: borrowing CoreWork
     ) -> TransactionGate.Ticket? {
-        var (footprint, names) = (transaction.footprint, transaction.names)
-        rules.injectBug(in: &footprint, of: transaction)
-        rules.injectBug(inNames: &names, of: transaction)
-        let keys = KeyAccess(KeySet(consume footprint), of: transaction)
+        let (keys, names) = access(of: transaction)
         if transaction.hold?.purpose == .take {
             return gate.enter(write, keys, names: [], as: .taker)
         }
@@ -313,7 +315,9 @@ package struct Admission: Sendable {
         case .rangeDeletion: endDeletionStep(write, on: &work)
         case .commitStep(let step):
             if let id = step.lock { work.admitAgain(locks.remove(id, claimant: write)) }
-        case .transaction: keyLocks.leave(write, on: &work)
+        case .transaction:
+            work.bulkBytes -= Int(task.pass.bulkBytes)
+            keyLocks.leave(write, on: &work)
         case .raw, .feed, .open, .index: break
         }
     }

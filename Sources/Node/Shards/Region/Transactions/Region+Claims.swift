@@ -81,10 +81,11 @@ extension Admission {
         transaction.isBlind && (uniqueKeys.isEmpty || !writesUniqueKeys(transaction))
     }
 
-    private func writesUniqueKeys(_ transaction: Transaction) -> Bool {
-        transaction.then.contains { operation in
-            operation.key.map { key in uniqueKeys.contains { $0.contains(key) } } == true
-        }
+    func writesUniqueKeys(_ transaction: Transaction) -> Bool {
+        !uniqueKeys.isEmpty
+            && transaction.then.contains { operation in
+                operation.key.map { key in uniqueKeys.contains { $0.contains(key) } } == true
+            }
     }
 }
 

@@ -68,9 +68,12 @@ extension Region {
         // The keys of expired values are seldom in memory. Blind writes share their latch, so on
         // reader threads two puts of one key in a batch could change places.
         guard shard.hasTimeInTurn || admission.isBlind(transaction),
-            !transaction.isExpiry, transaction.isDecidedInline
+            !transaction.isExpiry, transaction.isDecidedInline,
+            shard.work.writes[write]?.pass.bulkBytes == 0
         else {
-            return readElsewhere(.decide(transaction, wall), .decide(write), at: now, on: &shard)
+            return readElsewhere(
+                .decide(transaction, wall), of: rules.wrongView(of: shard.engine), .decide(write),
+                at: now, on: &shard)
         }
         do throws(StorageError) {
             let ruling = try decideInline(transaction, by: wall, on: &shard)
@@ -154,7 +157,11 @@ extension Region {
         if let key = task.heldKey, case .decided = ruling {
             return answer(write, .commitStep(.held(key)), at: now, on: &shard)
         }
-        if shard.followsBlockedWrite(task) { return block(write, at: now, on: &shard) }
+        if shard.followsBlockedWrite(task)
+            || task.pass.bulkBytes > 0 && ruling.exceeds(entryBytes: settings.entryBytes)
+        {
+            return block(write, at: now, on: &shard)
+        }
         if case .decided(let decision) = ruling {
             if admission.hasSections { shard.conditionBytes += decision.writes.indexedBytes }
             guard decision.writes.claims.isEmpty else { return block(write, at: now, on: &shard) }

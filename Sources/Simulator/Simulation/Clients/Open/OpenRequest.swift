@@ -20,6 +20,8 @@ struct OpenRequest {
     var mode: LockMode?
     /// Whether the keys of its puts must be absent.
     var createsKeys = false
+    /// Whether its puts take no locks.
+    var skipsLocks = false
     /// The two steps of a lock that is released early. Neither is a part of the history.
     var isProvisional = false
     var isUnlocking: Bool { isProvisional && !isLocking }
@@ -105,7 +107,8 @@ struct OpenRequest {
                 json.endObject()
             } else {
                 let lock = isLocking ? mode ?? .exclusive : nil
-                operation.write(to: &json, lock: lock?.name, mustBeAbsent: createsKeys)
+                operation.write(
+                    to: &json, lock: lock?.name, mustBeAbsent: createsKeys, skipsLock: skipsLocks)
             }
         }
         json.endArray()

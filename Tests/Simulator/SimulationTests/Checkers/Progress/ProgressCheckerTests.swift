@@ -142,7 +142,7 @@ private func at(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1
         // Watches and open transactions have clients of their own.
         let ofOpen = [
             "/v1/txns", "txn", "lock", "ends_with_connection", "reserve", "lock_mode", "keep",
-            "must_be_absent",
+            "must_be_absent", "check_writes",
         ]
         let ofWatches = [
             "since", "initial", "previous", "wait_seconds", "or_key", "or_key_base64", "or_prefix",
