@@ -82,6 +82,7 @@ package final class Cluster {
     private(set) var uncertainWrites = 0
     private var outdatedUntil = Int.min
     private var lacksModesUntil = Int.min
+    private var lacksBulkOptionsUntil = Int.min
 
     package init(_ access: ClusterAccess, transport: any Transport) throws(SQLError) {
         nodes = try NodeAddress.list(access)
@@ -102,11 +103,24 @@ package final class Cluster {
 
     /// Whether a request that may use these has met an earlier program, which is then remembered.
     func refusesLockModes(by reply: Reply) -> Bool {
+        note(refusal: reply, until: &lacksModesUntil)
+    }
+
+    /// `"lock":false` on a put and `check_writes` came with version 0.6.0.
+    var mayHaveBulkOptions: Bool {
+        mayHaveLockModes && transport.milliseconds >= lacksBulkOptionsUntil
+    }
+
+    func refusesBulkOptions(by reply: Reply) -> Bool {
+        note(refusal: reply, until: &lacksBulkOptionsUntil)
+    }
+
+    private func note(refusal reply: Reply, until end: inout Int) -> Bool {
         guard
             reply.status == 400 && !reply.exceedsLimit
                 || reply.status == 503 && Self.isOutdated(reply)
         else { return false }
-        lacksModesUntil = transport.milliseconds + Limits.sqlOutdatedMilliseconds
+        end = transport.milliseconds + Limits.sqlOutdatedMilliseconds
         return true
     }
 

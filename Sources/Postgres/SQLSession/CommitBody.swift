@@ -16,6 +16,10 @@ struct CommitBody {
     var comparisons: [Comparison] = []
     /// Whether each write carries `must_be_absent` in place of a comparison. Empty until marked.
     var isNew: [Bool] = []
+    /// Whether these puts take no locks, as in a step.
+    var skipsLocks = false
+    /// Whether a commit at a version overwrites changes of the keys that it has not read.
+    var isBlind = false
     /// The version from which each prefix has to be unchanged.
     var watched: [Key: UInt64] = [:]
     /// Further keys and ranges that have to be unchanged since the read version.
@@ -102,6 +106,7 @@ struct CommitBody {
         }
         return .post("/v1/commit") { json in
             json.member("read_version", "\(version)")
+            if isBlind { json.member("check_writes", false) }
             writeOperations("ops", to: &json)
             json.objects("read_keys", reads.keys) { $1.key($0) }
             json.objects("read_ranges", ranges) { $1.range($0) }
@@ -129,7 +134,9 @@ struct CommitBody {
             json.member("op", value == nil ? "delete" : "put")
             json.key(key)
             if let value { json.twin("value", "value_base64", value) }
-            if position < isNew.count, isNew[position] { json.member("must_be_absent", true) }
+            guard position < isNew.count, isNew[position] else { return }
+            json.member("must_be_absent", true)
+            if skipsLocks { json.member("lock", false) }
         }
     }
 
@@ -181,6 +188,8 @@ extension SQLTransaction {
     func send(_ plan: CommitBody, at version: UInt64) throws(SQLError) -> Reply {
         let reply = try sendOpen(plan) { carrier throws(SQLError) in
             var rest = cluster.mayHaveLockModes ? plan : try readingNewKeys(of: plan)
+            rest.isBlind = hasBlindWrites && cluster.mayHaveBulkOptions
+            carrier.hasBlindCommit = rest.isBlind
             let keys = Set(rest.reads.keys).sorted()
             rest.reads.keys = keys
             guard !rest.fitsRequest else { return rest.call(at: version).body }

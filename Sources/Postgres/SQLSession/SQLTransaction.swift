@@ -40,6 +40,8 @@ package final class SQLTransaction {
         locks?.releaseForLease()
     }
     var unlockedReads = UnlockedReads()
+    /// Whether its reads alone decide what it writes, so that the commit checks only them.
+    var hasBlindWrites = false
     /// The new keys of a `COPY` whose duplicates the commit reports.
     var unchecked: [NewKey] = []
     var links = LinkMemory()

@@ -17,7 +17,9 @@ NUMBERS = itertools.count()
 
 def pytest_ignore_collect(collection_path, config):
     """The long tests of engines/ import packages that only their own environment has."""
-    return (collection_path.name == "engines" and "not long" in config.option.markexpr) or None
+    return (
+        collection_path.name == "engines" and "not long" in config.option.markexpr
+    ) or None
 
 
 @pytest.fixture(scope="session")
@@ -79,7 +81,11 @@ def proxy(sql, schema):
     with ThreadingHTTPServer(("127.0.0.1", 0), Relay) as server:
         server.faults, server.disturbed, server.spares_reads = [], [], False
         server.closes_connections, server.refusal_to_begin = False, None
-        server.refusal_of_modes = None
+        server.refusal_of_modes, server.refusal_of_bulk, server.bulk_requests = (
+            None,
+            None,
+            0,
+        )
         threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
         sql.attach(schema, f"http://127.0.0.1:{server.server_port}")
         sql.run("CREATE TABLE counter (id int PRIMARY KEY, n int)")

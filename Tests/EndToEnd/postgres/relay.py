@@ -9,6 +9,8 @@ from sessions import PATIENCE
 
 #: What version 0.3.0 does not know.
 RECENT_FIELDS = re.compile(rb'"lock":"|"lock".*"compare"|"keep"|"must_be_absent"')
+#: What version 0.5.0 does not know.
+BULK_OPTIONS = re.compile(rb'"lock":false|"check_writes"')
 
 
 class Relay(BaseHTTPRequestHandler):
@@ -23,7 +25,11 @@ class Relay(BaseHTTPRequestHandler):
 
     def relay(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        headers = {name: value for name, value in self.headers.items() if name.lower() != "host"}
+        headers = {
+            name: value
+            for name, value in self.headers.items()
+            if name.lower() != "host"
+        }
         self.call = (self.command, self.path, body, headers)
         if self.server.refusal_to_begin and self.path.startswith("/v1/txns"):
             self.answer(*self.server.refusal_to_begin)
@@ -31,6 +37,11 @@ class Relay(BaseHTTPRequestHandler):
         if self.server.refusal_of_modes and RECENT_FIELDS.search(body):
             self.answer(*self.server.refusal_of_modes)
             return
+        if BULK_OPTIONS.search(body):
+            self.server.bulk_requests += 1
+            if refusal := self.server.refusal_of_bulk or self.server.refusal_of_modes:
+                self.answer(*refusal)
+                return
         is_commit = "Idempotency-Key" in self.headers or "/commit" in self.path
         if self.server.spares_reads and not is_commit:
             self.pass_on()

@@ -58,6 +58,9 @@ extension ClusterTransaction {
                 reset()
                 return reply
             }
+            if exchange(&hasBlindCommit, with: false), cluster.refusesBulkOptions(by: reply) {
+                continue
+            }
             if cluster.mayHaveLockModes, cluster.refusesLockModes(by: reply) { continue }
             if reply.isDenied, isFresh { return reply }
             guard try hasEnded(by: reply) else { return reply }
@@ -139,17 +142,24 @@ extension ClusterTransaction {
     }
 
     /// Each key has one final value, so a repeated or delayed step does no harm.
-    /// - Returns: false if the transaction is gone, or the cluster takes no `must_be_absent`.
+    ///
+    /// New keys take no locks, because they seldom have a holder. The commit waits for any.
+    /// - Returns: false if the transaction is gone, or the cluster refuses an option.
     func stage(writesOf plan: CommitBody, mirrors: MirrorLocks?) throws(SQLError) -> Bool {
         let writes = plan.writes
         guard !writes.isEmpty else { return true }
         var (rest, waits) = (writes[...], Waits(cluster: cluster, mirrors: mirrors))
         // Writes take every lock that is left, so some are set aside until the end.
-        let spare = writes.prefix(Limits.sqlSpareLocks).map { $0.key.companion("w") }
-        guard try send({ $0.locks(spare, as: .exclusive) }) else { return false }
+        let skipsLocks = cluster.mayHaveBulkOptions && plan.isNew.contains(true)
+        let locked = writes.indices.lazy.filter {
+            !skipsLocks || $0 >= plan.isNew.count || !plan.isNew[$0]
+        }
+        let spare = Array(locked.prefix(Limits.sqlSpareLocks)).map { writes[$0].key.companion("w") }
+        if !spare.isEmpty, try !send({ $0.locks(spare, as: .exclusive) }) { return false }
         while !rest.isEmpty, id != nil {
             var (part, bytes) = (CommitBody(), 0)
             part.isNew = Array(plan.isNew.dropFirst(rest.startIndex).prefix(Limits.sqlKeysPerStep))
+            part.skipsLocks = skipsLocks
             for write in rest.prefix(Limits.sqlKeysPerStep) where bytes < Limits.sqlBytesPerBatch {
                 part.writes.append(write)
                 bytes += write.key.bytes.count + (write.value?.count ?? 0)
@@ -159,7 +169,12 @@ extension ClusterTransaction {
             }
             let reply = try cluster.exchange([call])[0]
             if try hasEnded(by: reply) { return false }
-            if call.isRecent, cluster.refusesLockModes(by: reply) { return false }
+            if call.isRecent,
+                skipsLocks
+                    ? cluster.refusesBulkOptions(by: reply) : cluster.refusesLockModes(by: reply)
+            {
+                return false
+            }
             let results = try Self.results(in: reply, count: part.writes.count)
             if let busy = results.firstIndex(where: { $0 == nil }) {
                 let (key, value) = part.writes[busy]
@@ -169,7 +184,7 @@ extension ClusterTransaction {
             }
         }
         guard id != nil else { return false }
-        return try send { $0.operations("unlock", on: spare) }
+        return spare.isEmpty ? true : try send { $0.operations("unlock", on: spare) }
     }
 
     /// Sends a step that may exceed the limit of locks. Returns false if the transaction is gone.

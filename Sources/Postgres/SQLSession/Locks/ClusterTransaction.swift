@@ -20,6 +20,8 @@ final class ClusterTransaction {
     let outer: ClusterTransaction?
     /// The lock for which `outer` has to wait in place of this transaction.
     var obstacle: LockName?
+    /// Whether the body of its commit has `check_writes`, which earlier nodes refuse.
+    var hasBlindCommit = false
     private(set) var id: String?
     private(set) var held = HeldLocks()
     /// Grows whenever an open transaction ends.

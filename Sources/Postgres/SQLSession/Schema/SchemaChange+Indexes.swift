@@ -314,9 +314,12 @@ extension SchemaChange {
     }
 
     /// Writes the entries of some rows, provided that no other transaction changes these rows.
+    ///
+    /// An entry that is not unique needs no check of its own, because only its row changes it.
     private func fill(
         _ index: Table.Path, of table: Table, with rows: [StoredRow], in batch: SQLTransaction
     ) throws(SQLError) {
+        batch.hasBlindWrites = !index.isUnique
         var entries: [(key: Key, row: StoredRow)] = []
         for row in rows {
             guard let key = try table.entry(in: index, of: row) else { continue }

@@ -40,6 +40,24 @@ def test_commit_waits_for_a_key_without_a_lock(sql, other, row, end, outcome):
     assert sql.outcome() == outcome
 
 
+@pytest.mark.parametrize(
+    "refusal",
+    [None, (400, b'{"code":"unknown_field"}'), (503, b'{"code":"store_outdated"}')],
+)
+@pytest.mark.parametrize(
+    "statement", [insert(ROWS), "CREATE INDEX CONCURRENTLY ON counter (n)"]
+)
+def test_bulk_options_are_left_out_for_an_earlier_node(sql, proxy, statement, refusal):
+    proxy.refusal_of_bulk = refusal
+    sql.run(statement)
+    assert proxy.bulk_requests == 1 or proxy.bulk_requests > 1 and not refusal
+    assert sql.value("SELECT count(*) FROM t") == str(
+        ROWS if "INSERT" in statement else 0
+    )
+    assert sql.run("SELECT id FROM counter WHERE n = 0") == [("1",)]
+    assert sql.run("SELECT martlet.check('counter')") == []
+
+
 def test_truncated_table_is_refilled(sql):
     sql.run("CREATE INDEX ON t (v); INSERT INTO t VALUES (0, 'old'), (1, 'old')")
     sql.run(f"TRUNCATE t; {insert(ROWS // 2)}")
@@ -64,4 +82,6 @@ def test_most_bytes(sql, rows):
     assert sql.outcome(insert(rows, f"repeat('x', {length * 65 // 63})")) == "54000"
     sql.run(insert(rows, f"repeat('x', {length})"))
     sql.run("UPDATE t SET v = upper(v)")
-    assert sql.value("SELECT sum(length(v)) FROM t WHERE v LIKE 'X%'") == str(rows * length)
+    assert sql.value("SELECT sum(length(v)) FROM t WHERE v LIKE 'X%'") == str(
+        rows * length
+    )
