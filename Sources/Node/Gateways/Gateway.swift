@@ -372,12 +372,13 @@ package struct Gateway {
                 return
             }
         }
+        // A response for a thread counts too, because the event loop searches it for escapes.
+        turn.spend(answerBytes: byteCount)
         if byteCount > TurnBudget.answerBytesInline / AnswerFormat.growthMax,
             encodesElsewhere(&outcomes, of: exchange, into: &effects)
         {
             return
         }
-        turn.spend(answerBytes: byteCount)
         let known =
             byteCount >= Limits.sharedAnswerBytes
             ? largeValues.fingerprint(of: outcomes, for: exchange.request.answer.lane) : nil

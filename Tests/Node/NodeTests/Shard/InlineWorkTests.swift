@@ -77,6 +77,21 @@ import Transactions
         #expect(host.released.contains(exchange) == isLeft && isIdle)
     }
 
+    @Test func responsesForAThreadUseUpTheTurn() {
+        var host = Self.host(valueBytes: 3 << 20, count: 1)
+        host.heldTasks = []
+        let body = #"{"ops":[{"op":"get","key":"0"},{"op":"get","key":"0"}]}"#
+        for _ in 0..<4 {
+            _ = host.send(.post, "/v1/batch", body, [.contentType: "application/json"])
+        }
+        var counts = [host.heldTasks?.count ?? 0]
+        for _ in 0..<20 {
+            host.turn()
+            counts.append(host.heldTasks?.count ?? 0)
+        }
+        #expect(Set(counts).isSuperset(of: 1...4), "\(counts)")
+    }
+
     @Test func aThreadEncodesTheChangesThatExceedAStep() throws {
         var host = NodeHost()
         host.heldTasks = []
