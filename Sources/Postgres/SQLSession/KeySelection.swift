@@ -96,8 +96,15 @@ struct KeySelection {
         case .equal, .paired, .null: return [Self.range(prefix: stem)]
         case .notNull: return notNull(element, after: stem)
         case .prefix:
-            let segment = table.encoding(of: element, in: path).segment(values[0])
-            return values[0] == .null ? [] : [Self.range(prefix: stem + segment)]
+            guard values[0] != .null else { return [] }
+            let encoding = table.encoding(of: element, in: path)
+            let start = stem + encoding.segment(values[0])
+            guard encoding == .padded else { return [Self.range(prefix: start)] }
+            // The spaces at the end of a prefix may be padding, which is not stored.
+            return [
+                ending(start, in: element),
+                Self.range(prefix: stem + Encoding.text.segment(values[0])),
+            ]
         case .between:
             return compare(values[..<1], isAbove: true, true).merged
                 .intersection(compare(values[1...], isAbove: false, true).merged)

@@ -305,7 +305,7 @@ Access *partial_access(PlannerInfo *root, RelOptInfo *rel, int number, List *cla
     const Table *table = rel->fdw_private;
     const MartletPath *path = &table->description.paths[number];
     Access *access = palloc0(sizeof(Access));
-    access->path = number, access->probes = 1;
+    access->path = number, access->probes = 1, access->offered = clauses;
     List *limits = NIL;
     const Match *previous = NULL;
     ListCell *cell;
@@ -334,7 +334,8 @@ Access *partial_access(PlannerInfo *root, RelOptInfo *rel, int number, List *cla
         // A condition that repeats the chosen one must not seem to discard most rows.
         foreach (cell, access->equal_count > i && equal->is_exact ? equalities : NIL)
             if (lfirst(cell) != equal->clause &&
-                predicate_implied_by(list_make1(lfirst(cell)), list_make1(equal->clause), false))
+                predicate_implied_by(list_make1(lfirst_node(RestrictInfo, cell)->clause),
+                                     list_make1(equal->clause), false))
                 access->used = lcons(lfirst(cell), access->used);
     }
     if (is_lookup(table, access)) return access;

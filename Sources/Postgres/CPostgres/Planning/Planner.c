@@ -23,6 +23,8 @@
 #define TEXT_ORDER_FACTOR 3
 // PostgreSQL's incremental sort reads at least this many rows at a time.
 #define INCREMENTAL_SORT_ROWS 32
+// The longest first page for a limit behind further conditions: half of a usual one.
+#define LOOSE_PAGE_MAX 128
 // A query returns only the keys of rows that are needed whole, and each then costs a lookup.
 #define WHOLE_ROWS_SHARE_MAX (ROW_COST / LOOKUP_COST)
 
@@ -140,7 +142,9 @@ static void get_size(PlannerInfo *root, RelOptInfo *rel, Oid oid) {
     estimate_size(root, rel);
     set_baserel_size_estimates(root, rel);
     // The paths give bounds for the estimate of the rows: a measurement may lower it or raise it.
+    // The path that leaves the least to a guess gives the lower one.
     double most = rel->tuples, least = rel->tuples;
+    Selectivity surest = 0;
     for (int number = 0; number < table->description.path_count; number++) {
         Access *access = choose_access(root, rel, number, rel->baserestrictinfo);
         Cost startup, total;
@@ -148,8 +152,9 @@ static void get_size(PlannerInfo *root, RelOptInfo *rel, Oid oid) {
         double entries = estimate_access(root, rel, access, &startup, &total);
         List *others = list_difference_ptr(rel->baserestrictinfo, access->used);
         most = Min(most, entries);
-        if (access->tests)
-            least = Min(least, entries * clauselist_selectivity(root, others, 0, JOIN_INNER, NULL));
+        Selectivity share = clauselist_selectivity(root, others, 0, JOIN_INNER, NULL);
+        if (!access->tests || share < surest) continue;
+        least = share > surest ? entries * share : Min(least, entries * share), surest = share;
     }
     if (rel->pages == 0 && least < rel->tuples) rel->rows = Max(rel->rows, least);
     rel->rows = clamp_row_est(Min(rel->rows, most));
@@ -157,7 +162,7 @@ static void get_size(PlannerInfo *root, RelOptInfo *rel, Oid oid) {
 
 static void get_paths(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED) {
     ListCell *cell;
-    // A union may lower the estimate of the rows.
+    // A union may change the estimate of the rows.
     add_union_paths(root, rel);
     foreach (cell, outer_candidates(root, rel)) add_paths(root, rel, lfirst(cell));
 }
@@ -196,6 +201,14 @@ static int rows_for_limit(PlannerInfo *root, List *order) {
     return Min(root->limit_tuples + (is_sorted ? 0 : INCREMENTAL_SORT_ROWS), INT_MAX);
 }
 
+// The entries that have this many rows if other conditions discard some. It only shortens a page.
+static int entries_for_rows(PlannerInfo *root, RelOptInfo *rel, const Access *access, int limit) {
+    if (limit == 0 || limit > LOOSE_PAGE_MAX || access->part || access->filters) return 0;
+    Cost startup, total;
+    double entries = limit * estimate_access(root, rel, access, &startup, &total) / rel->rows;
+    return Min(Max(entries, limit), LOOSE_PAGE_MAX);
+}
+
 static ForeignScan *get_plan(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED, ForeignPath *path,
                              List *targets, List *clauses, Plan *outer) {
     Access access = *(Access *)linitial(path->fdw_private);
@@ -209,7 +222,8 @@ static ForeignScan *get_plan(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED,
         exact = is_exact(rel, &access, clauses) && !access.part;
         if (!is_tight(rel, &access, clauses) && !path->path.param_info)
             filter_on_nodes(root, rel, &access, outputs);
-        if (is_tight(rel, &access, clauses)) limit = rows_for_limit(root, path->path.pathkeys);
+        limit = rows_for_limit(root, path->path.pathkeys);
+        if (!is_tight(rel, &access, clauses)) limit = entries_for_rows(root, rel, &access, limit);
     }
     List *numbers = NIL, *values = NIL, *tests = flatten_key_tests(access.tests, &values);
     bool is_repeated = values && (path->path.param_info || root->parent_root);

@@ -31,7 +31,8 @@
 
 typedef struct {
     int path;
-    List *used;
+    // The conditions as in Access, and those of their values that the path can test.
+    List *offered, *used, *values;
     int limit;
     MartletMeasure size;
 } Measure;
@@ -128,23 +129,26 @@ static bool serves_page(PlannerInfo *root, RelOptInfo *rel, Access access) {
 // Measures a selection. Its size is unknown if one of its values is, as in a generic plan.
 static MartletMeasure measure(PlannerInfo *root, RelOptInfo *rel, const Access *access, int limit) {
     Table *table = rel->fdw_private;
+    List *values = NIL, *constants = NIL;
+    flatten_key_tests(access->tests, &values);
     ListCell *cell;
     foreach (cell, table->measures) {
         const Measure *known = lfirst(cell);
-        if (known->path == access->path && equal(known->used, access->used) &&
+        // Two indexes have equally many entries for the same tests, unless one is partial.
+        bool is_alike = known->path == access->path ||
+                        (!table->predicates[known->path] && !table->predicates[access->path]);
+        if (is_alike && equal(known->used, access->used) && equal(known->values, values) &&
             (known->limit >= limit || known->size.is_complete || !known->size.is_known))
             return known->size;
     }
     if (list_length(table->measures) == MEASURES_MAX) return (MartletMeasure){0};
-    List *values = NIL, *constants = NIL;
-    flatten_key_tests(access->tests, &values);
     foreach (cell, values) {
         Node *value = estimate_expression_value(root, lfirst(cell));
         if (!IsA(value, Const)) return (MartletMeasure){0};
         constants = lappend(constants, ExecInitExpr((Expr *)value, NULL));
     }
     Measure *new = palloc(sizeof(Measure));
-    *new = (Measure){access->path, access->used, limit, {0}};
+    *new = (Measure){access->path, access->offered, access->used, values, limit, {0}};
     table->measures = lappend(table->measures, new);
     ExprContext *context = CreateStandaloneExprContext();
     MartletSelection selection = evaluate_selection(
@@ -183,8 +187,9 @@ static bool is_narrowed(RelOptInfo *rel, const Access *access) {
 // Whether a guess would have to decide between this path and one that is not a full scan.
 static bool has_rival(PlannerInfo *root, RelOptInfo *rel, const Access *access) {
     for (int number = 0; number < ((Table *)rel->fdw_private)->description.path_count; number++) {
-        Access *other = choose_access(root, rel, number, rel->baserestrictinfo);
         // For an arm of an OR, the same path without the tests of that arm is a rival too.
+        List *clauses = number == access->path ? rel->baserestrictinfo : access->offered;
+        Access *other = choose_access(root, rel, number, clauses);
         if (!other || (number == access->path && equal(other->used, access->used))) continue;
         if (is_narrowed(rel, other) ||
             (root->limit_tuples > 0 && order_by(rel, other, root->query_pathkeys)))
@@ -226,7 +231,9 @@ static bool is_worth_measuring(PlannerInfo *root, RelOptInfo *rel, const Access 
                                Selectivity share) {
     if (!is_narrowed(rel, access) || rel->tuples <= ESTIMATED_ROWS_MIN || has_lookup(root, rel))
         return false;
-    if (serves_page(root, rel, *access)) return false;
+    // A long page of an index may seem dearer than a rival, although it ends after a few rows.
+    if (serves_page(root, rel, *access))
+        return root->limit_tuples > COUNTED_MIN && access->path > 0 && has_rival(root, rel, access);
     if (!is_join(root) && ((Table *)rel->fdw_private)->description.path_count == 1) return false;
     if (share > NARROW_SHARE) return true;
     return rel->pages == 0 && (is_join(root) || root->parent_root || has_rival(root, rel, access));
@@ -234,16 +241,18 @@ static bool is_worth_measuring(PlannerInfo *root, RelOptInfo *rel, const Access 
 
 // Without statistics, a measurement counts until the selection is too large to be narrow, or has
 // far more entries than a limit needs. With statistics, it only detects a selection that is tiny.
-static int entries_to_count(PlannerInfo *root, RelOptInfo *rel) {
+static int entries_to_count(PlannerInfo *root, RelOptInfo *rel, const Access *access) {
     double entries = rel->pages > 0 ? 0 : rel->tuples * NARROW_SHARE;
     if (root->limit_tuples > 0) entries = Min(entries, root->limit_tuples / NARROW_SHARE);
     entries = Min(Max(entries, COUNTED_MIN), COUNTED_MAX);
-    // A rival of a path that has been counted only has to turn out larger.
+    // A rival of a path that has been counted only has to turn out larger. The arms of an OR are no
+    // rivals of each other.
     double counted = -1;
     ListCell *cell;
     foreach (cell, ((Table *)rel->fdw_private)->measures) {
-        const MartletMeasure *size = &((Measure *)lfirst(cell))->size;
-        if (size->is_complete) counted = Max(counted, size->counted);
+        const Measure *known = lfirst(cell);
+        if (known->size.is_complete && !list_difference_ptr(known->offered, access->offered))
+            counted = Max(counted, known->size.counted);
     }
     return counted < 0 ? entries : Min(entries, UNCOUNTED_FACTOR * counted + COUNTED_MIN / 2);
 }
@@ -254,7 +263,7 @@ double estimate_entries(PlannerInfo *root, RelOptInfo *rel, const Access *access
     if (is_probed(access))
         return rel->pages > 0 ? guess : Min(guess, ENTRIES_PER_OUTER_ROW * access->probes);
     if (!is_worth_measuring(root, rel, access, share)) return guess;
-    MartletMeasure size = measure(root, rel, access, entries_to_count(root, rel));
+    MartletMeasure size = measure(root, rel, access, entries_to_count(root, rel, access));
     if (size.is_complete) return size.counted;
     if (size.share > 0) guess = rel->tuples * indexed_share(root, rel, access) * Min(size.share, 1);
     return Min(Max(size.counted * UNCOUNTED_FACTOR, guess), rel->tuples);

@@ -36,7 +36,6 @@ static bool can_split(RelOptInfo *rel) {
 }
 
 static void add_union(RelOptInfo *rel, List *paths, List *order) {
-    if (list_member_ptr(paths, NULL)) return;
     double entries = 0;
     ListCell *cell;
     foreach (cell, paths) entries += ((Path *)lfirst(cell))->rows;
@@ -67,6 +66,13 @@ static void add_index_with_nulls(PlannerInfo *root, RelOptInfo *rel, int number)
     add_union(rel, list_make2(values, nulls), order);
 }
 
+// The rows of an arm, of which only the conditions beside the OR and the tests are guessed.
+static double rows_of_arm(PlannerInfo *root, const Path *path, RestrictInfo *choice) {
+    const Access *access = linitial(((ForeignPath *)path)->fdw_private);
+    List *others = list_difference_ptr(access->offered, lappend(list_copy(access->used), choice));
+    return path->rows * clauselist_selectivity(root, others, 0, JOIN_INNER, NULL);
+}
+
 void add_union_paths(PlannerInfo *root, RelOptInfo *rel) {
     for (int number = 1; number < ((Table *)rel->fdw_private)->description.path_count; number++)
         add_index_with_nulls(root, rel, number);
@@ -86,6 +92,10 @@ void add_union_paths(PlannerInfo *root, RelOptInfo *rel) {
             *missed = (BooleanTest){{T_BooleanTest}, own, IS_NOT_TRUE, -1};
             earlier = lappend(earlier, missed);
         }
+        if (list_member_ptr(paths, NULL)) continue;
+        // Without statistics, a measured arm may have far more rows than the OR was given.
+        foreach (arm, rel->pages == 0 ? paths : NIL)
+            rel->rows = Max(rel->rows, clamp_row_est(rows_of_arm(root, lfirst(arm), lfirst(cell))));
         add_union(rel, paths, NIL);
     }
 }

@@ -89,6 +89,8 @@ typedef struct {
     Expr *part;
     // For a count or an aggregation: its results, their Functions, and the conditions of HAVING.
     List *results, *outputs, *having;
+    // The conditions from which the tests were chosen.
+    List *offered;
 } Access;
 
 // Conditions.c

@@ -20,7 +20,7 @@ KEYS_MAX = ITEMS // 10
 #: column, and contradictions.
 SLOW = re.compile(
     r"ratio(?: [<>B]|, id\) |\) )|[<>]=? ratio|ORDER BY ratio|token IS +NULL|ORDER BY token"
-    r"|WHERE (\w+) (?:=|IN) .* AND \1 IS +NULL"
+    r"|WHERE (\w+) (?:=|IN|IS) .* AND \1 IS +(?:NULL|TRUE|FALSE)"
 )
 
 
@@ -96,6 +96,24 @@ def judge(tables, seed, count):
         session.run("ROLLBACK")
     assert not slow, "\n".join(slow)
     assert judged > count / 3
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "rest",
+    [
+        "code LIKE '8 %' ORDER BY code DESC LIMIT 10",
+        "open AND id >= 1900 ORDER BY id LIMIT 700",
+        "(rank = 0 OR id = 5943) ORDER BY rank, tag DESC NULLS LAST, id LIMIT 10",
+        "(day, rank) IN (('infinity'::timestamptz, 0), ('2000-02-10'::timestamp, '0')) ORDER BY id",
+        "at BETWEEN SYMMETRIC '2026-04-03'::timestamp AND '-infinity' ORDER BY at, id LIMIT 9",
+    ],
+)
+def test_selections_that_a_guess_misjudges(large_tables, rest):
+    proxy, sql, local, _ = large_tables
+    statement = f"SELECT code FROM items WHERE {rest}"
+    assert proxy.run(sql, statement) == local.run(statement)
+    assert proxy.keys < KEYS_MAX
 
 
 def test_some_statements():
