@@ -75,7 +75,8 @@ KEY_WRITES += ops(touch=TOUCHES, increment=INCREMENTS)
 OTHER_WRITES = ops(delete_range=DELETIONS, insert=[{"prefix": "b/", "value": "1"}])
 CREATION = ops(put=[{"key": "new", "value": "1", "must_be_absent": True}])
 LOCKS = ops(get=[KEY | {"lock": True}, KEY | {"lock_mode": "shared"}])
-STEPS = READS + WRITES + PATCHES + CREATION + LOCKS + ops(unlock=[KEY | {"keep": "shared"}])
+UNLOCKED = ops(put=[{"key": "new", "value": "1", "lock": False}], unlock=[KEY | {"keep": "shared"}])
+STEPS = READS + WRITES + PATCHES + CREATION + LOCKS + UNLOCKED
 READ_SET = {"read_version": "$version", "read_keys": [KEY], "read_ranges": RANGES}
 GUARDED = {"compare": COMPARISONS[:1], "ops": WRITES[:1]}
 
@@ -150,7 +151,9 @@ SAMPLES: dict[str, list[Sample]] = {
         GUARDED,
         *each_in("ops", LOCKS),
     ),
-    "commitTxn": bodies(GUARDED | READ_SET, *each_in("ops", CREATION), txn_id="$txn"),
+    "commitTxn": bodies(
+        GUARDED | READ_SET | {"check_writes": False}, *each_in("ops", CREATION), txn_id="$txn"
+    ),
     "rollbackTxn": given(txn_id="$txn"),
     "keepTxnAlive": given(txn_id="$txn"),
     "listVersions": given(key="a"),
