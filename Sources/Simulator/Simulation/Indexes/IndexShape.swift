@@ -43,6 +43,8 @@ extension Shape {
         indexes.mailCount = indexes.keysPerPrefix * generator.pick([2, 4, 12])
         indexes.hasOddRows = generator.chance(1, in: 2)
         indexes.hasOpenWrites = generator.chance(1, in: 3)
+        // Its writers do not expect a refusal for their size.
+        if indexes.hasOpenWrites { open.limits.keys = OpenLimits().keys }
         indexes.pause = .milliseconds(generator.pick([20, 50, 80, 120]))
         indexes.lifetime = duration * generator.pick([1, 4, 8]) / 2
         indexes.pace.pageSize = generator.pick([2, 3, 100])
