@@ -67,7 +67,7 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
             throw error
         }
         if let runs, DeletedRuns.isChanged(by: batch) { runs.note(batch) }
-        try records?.changing(batch) { () throws(StorageError) in }
+        records?.changing(batch) {}
         live.apply(batch)
         guard sync else {
             unsynced.append(batch)
@@ -127,8 +127,7 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
     private func reopen(survivors: Int) {
         for batch in unsynced.prefix(survivors) { durable.apply(batch) }
         runs?.note(nil)
-        records?.beginWrite(nil)
-        records?.endWrite()
+        records?.changing(nil) {}
         live = durable
         unsynced.removeAll()
         fault = nil

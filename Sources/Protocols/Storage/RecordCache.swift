@@ -36,9 +36,9 @@ package protocol RecordCache: AnyObject, Sendable {
 extension RecordCache {
     /// Runs `write`, which passes the batch to the engine.
     /// - Parameter batch: nil for a write that may change any key.
-    package func changing<Result>(
-        _ batch: WriteBatch?, _ write: () throws(StorageError) -> Result
-    ) throws(StorageError) -> Result {
+    package func changing<Result, Failure>(
+        _ batch: WriteBatch?, _ write: () throws(Failure) -> Result
+    ) throws(Failure) -> Result {
         let hasRanges = batch?.operations.contains { $0.kind == .deleteRange }
         beginWrite(hasRanges == false ? batch : nil)
         defer { endWrite() }

@@ -36,7 +36,7 @@ import Testing
 
     @Test func aWriteTakesItOut() throws {
         _ = try searches(finding: "old")
-        try cache.changing(write) { () throws(StorageError) in }
+        cache.changing(write) {}
         #expect(try searches())
     }
 
@@ -60,14 +60,14 @@ import Testing
         for changesAll in [false, true] {
             _ = try cache.record(of: key) { () throws(StorageError) in
                 if changesAll {
-                    try cache.changing(nil) { () throws(StorageError) in }
+                    cache.changing(nil) {}
                 } else {
-                    try cache.changing(write) { () throws(StorageError) in }
+                    cache.changing(write) {}
                 }
                 return .found(Bytes("old".utf8))
             }
             #expect(try searches())
-            try cache.changing(write) { () throws(StorageError) in }
+            cache.changing(write) {}
         }
     }
 
@@ -86,7 +86,7 @@ import Testing
         #expect(try !searches())
         var batch = WriteBatch()
         batch.put(.raw, Key(group + Bytes(repeating: 7, count: 8)), Bytes("new".utf8))
-        try cache.changing(batch) { () throws(StorageError) in }
+        cache.changing(batch) {}
         #expect(try searches())
     }
 
