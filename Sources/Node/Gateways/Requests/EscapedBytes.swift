@@ -46,5 +46,9 @@ extension OperationResult {
 }
 
 extension Bytes {
-    fileprivate var controlCount: Int { reduce(0) { $0 &+ ($1 < 0x20 ? 1 : 0) } }
+    fileprivate var controlCount: Int {
+        // Most values have none, and the compiler vectorises the search for the least byte.
+        guard withUnsafeBytes({ $0.reduce(UInt8.max, Swift.min) }) < 0x20 else { return 0 }
+        return count { $0 < 0x20 }
+    }
 }
