@@ -50,7 +50,8 @@ struct QueryCommand: AsyncParsableCommand {
         name: .customLong("where"),
         help: ArgumentHelp(
             "Only rows for which COLUMN.OP.CONSTANT is true, with eq, ne, lt, le, gt, ge, prefix, "
-                + "contains, in (with commas), is_null or not_null. It may be repeated.",
+                + "contains, in (with commas), is_null or not_null. It may be repeated. "
+                + "COLUMN:TYPE declares the column too.",
             valueName: "condition"))
     var conditions: [String] = []
 
@@ -123,6 +124,8 @@ struct QueryCommand: AsyncParsableCommand {
             for list in columns { try text.add(columns: Bytes(list.utf8)) }
             for condition in conditions { try text.add(condition: Bytes(condition.utf8)) }
             for condition in whereAny { try text.add(alternative: Bytes(condition.utf8)) }
+            try text.declareColumns(of: \.conditions)
+            try text.declareColumns(of: \.alternatives)
             for list in orderBy { text.add(order: Bytes(list.utf8)) }
             return try Query(text)
         } catch {
@@ -242,6 +245,25 @@ struct QueryCommand: AsyncParsableCommand {
         for bound in bounds {
             guard let text = bound.text, !text.isEmpty else { continue }
             json.twin(bound.name, bound.twin, try form.bytes(text, "the \(bound.name)"))
+        }
+    }
+}
+
+extension QueryText {
+    /// Accepts `done:bool.eq.false`, so that a query can repeat the condition of `index create`.
+    fileprivate mutating func declareColumns(
+        of list: WritableKeyPath<QueryText, [Condition]>
+    ) throws(QueryMistake) {
+        for (place, condition) in self[keyPath: list].enumerated() {
+            let typed = condition.column
+            guard let colon = typed.lastIndex(of: UInt8(ascii: ":")),
+                !columns.contains(where: { $0.name == typed })
+            else { continue }
+            let (name, type) = (Bytes(typed[..<colon]), typed[(colon + 1)...])
+            if !columns.contains(where: { $0.name == name && $0.type.utf8.elementsEqual(type) }) {
+                try add(columns: typed)
+            }
+            self[keyPath: list][place].column = name
         }
     }
 }

@@ -149,6 +149,9 @@ def command(node, *arguments):
 def test_the_command_prints_a_table(long_node):
     rows = ["t/", "-c", "n:int64,x:text", "--where", "n.ge.7", "--limit", "2"]
     assert command(long_node, *rows) == (0, "7\t\\N\n8\t\\N\n")
+    typed = ["t/", "--where", "n:int64.ge.7", "--where", "n:int64.lt.9", "--limit", "2"]
+    assert command(long_node, *typed) == (0, "7\n8\n")
+    assert command(long_node, *typed, "-c", "n:int64,x:text") == command(long_node, *rows)
     sums = ["t/b", "-c", "n:decimal(38,30)", "--aggregates", "count,sum.n", "-o", "table"]
     assert command(long_node, *sums) == (0, f"COUNT  SUM_N\n10     45.{'0' * 30}\n")
     status, text = command(long_node, "t/", "-c", "n:text")
