@@ -6,6 +6,7 @@ optimised for size, so each common kind of request belongs here.
 
 import random
 import sys
+import uuid
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -16,6 +17,8 @@ from indexes.declared import Json, declare
 CLIENTS_PER_NODE = 6
 # The rounds of each client, which together outweigh the start of the nodes by far.
 ROUNDS = 40
+# The rows of each client's bulk commit: more than an ordinary commit of one phase may have.
+BULK_ROWS = 1000
 # Each is a region. The last one has the indexes.
 TABLES = ("a/", "b/", "c/", "d/")
 NAME, TEAM = ({"name": name, "type": "text"} for name in ("name", "team"))
@@ -39,17 +42,23 @@ def send_round(client: Client, keys: list[str], age: int) -> None:
     rows = {key: {"name": key, "team": f"t{age % 4}", "age": age, "note": "x" * 80} for key in keys}
     puts = [{"op": "put", "key": key, "value_json": row} for key, row in rows.items()]
     gets = [{"op": "get", "key": key} for key in keys]
+
+    def write(method: str, path: str, body: Json) -> None:
+        # The client libraries send this header with each write, and curl does not.
+        headers = {"Idempotency-Key": str(uuid.uuid4())} if age % 2 else {}
+        client.succeed(method, path, body, headers)
+
     for key, row in rows.items():
-        client.succeed("PUT", f"/v1/kv/{key}", row)
+        write("PUT", f"/v1/kv/{key}", row)
     for key in keys * 3:
         client.succeed("GET", f"/v1/kv/{key}")
     client.succeed("POST", "/v1/batch", {"ops": gets})
 
     for ops in (puts[:1], puts[:2], puts[:3]):
-        client.succeed("POST", "/v1/txn", {"then": ops})
-    client.succeed("POST", "/v1/txn", {"compare": [{"key": keys[0], "exists": True}], "then": puts})
+        write("POST", "/v1/txn", {"then": ops})
+    write("POST", "/v1/txn", {"compare": [{"key": keys[0], "exists": True}], "then": puts})
     version = client.succeed("GET", "/v1/version")["version"]
-    client.succeed("POST", "/v1/commit", {"read_version": version, "ops": puts[:2]})
+    write("POST", "/v1/commit", {"read_version": version, "ops": puts[:2]})
     begun = client.succeed("POST", "/v1/txns", {"ops": [gets[0] | {"lock": True}]})
     client.succeed("GET", f"/v1/kv/{keys[1]}?txn={begun['txn_id']}")
     client.succeed("POST", f"/v1/batch?txn={begun['txn_id']}", {"ops": puts[1:2]})
@@ -77,6 +86,14 @@ def send_queries(client: Client, table: str, row: Json) -> None:
     ask(TABLES[-1], "team", aggregates=[{"op": "count"}])
 
 
+def send_bulk(client: Client, prefix: str) -> None:
+    """Writes new keys of one region as an import does."""
+    row = {"op": "put", "value_json": {"note": "x" * 80}}
+    ops = [row | {"key": f"{prefix}{number:05}"} for number in range(BULK_ROWS)]
+    version = client.succeed("GET", "/v1/version")["version"]
+    client.succeed("POST", "/v1/commit", {"read_version": version, "ops": ops})
+
+
 def load_versioned_keys(cluster: Cluster) -> None:
     """`martlet bench` knows only raw keys. Each client has its own keys, so no commit conflicts."""
 
@@ -86,6 +103,7 @@ def load_versioned_keys(cluster: Cluster) -> None:
             for _ in range(ROUNDS):
                 keys = [f"{table}{chance.randrange(ROUNDS)}-{number}" for table in TABLES]
                 send_round(client, keys, chance.randrange(100))
+            send_bulk(client, f"0/{number}/")
 
     nodes = cluster.nodes * CLIENTS_PER_NODE
     with ThreadPoolExecutor(len(nodes)) as pool:
