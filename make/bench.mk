@@ -9,6 +9,7 @@ export MONGOD ?= $(CONDA_MONGOD)
 
 # Only these parts need the large tools.
 BENCH_TOOLS := $(if $(filter queries,$(or $(PARTS),queries)),setup-tools) \
+    $(if $(filter builds,$(or $(PARTS),builds)),build) \
     $(if $(filter sign-in,$(or $(PARTS),sign-in)),setup-test) \
     $(if $(filter sql,$(or $(PARTS),sql)),postgres) \
     $(if $(filter ycsb indexes,$(or $(PARTS),ycsb)),setup-mongodb)

@@ -141,7 +141,9 @@ class Martlet(Server):
     port_offset = 0
 
     def launch(self, name, port, *options):
-        node = Node(os.path.join(self.folder, name), "--log-level", "warning", *options, port=port)
+        node = Node(
+            os.path.join(self.folder, name), "--log-level", "warning", *options,
+            program=self.programs[0], port=port)
         node.launch()
         self.processes.append(node.process)
 

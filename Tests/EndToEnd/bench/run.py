@@ -26,6 +26,7 @@ SUITES = ROOT / "Tests/EndToEnd"
 # The script of each part, and the number of measurements in one of its rounds.
 PARTS = {
     "node": ("bench/bench.py", 14),
+    "builds": ("bench/builds.py", 2),
     "ycsb": ("bench/ycsb.py", 40),
     "indexes": ("bench/indexes.py", 40),
     "across": ("bench/across.py", 15),
