@@ -84,7 +84,7 @@ function isUnsent(error) {
  * @param {MartletError} error
  */
 export function isFinal({ code, problem }) {
-  // Without `actual`, the limit is one of the stored keys that the request covers.
+  // Without `actual`, the stored keys have exceeded the limit, and they change between attempts.
   if (code === "request_too_large") return "actual" in problem;
   if (code === "invalid_argument") {
     /** @type {Fields[]} */

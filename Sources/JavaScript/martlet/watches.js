@@ -154,7 +154,7 @@ export class Follower {
    * @param {CallOptions & {signal: AbortSignal}} options
    */
   async *#follow(options) {
-    // Unlike a stream, a poll asks for the owner of its secret.
+    // A poll comes first, because only a poll finds out who owns the secret.
     if (this.#transport.needsOwner) yield* this.#poll(0, options);
     const hasBegun = yield* this.#stream(options.signal);
     const end = now() + (hasBegun ? ENDED_SECONDS : REFUSED_SECONDS);

@@ -108,7 +108,7 @@ class Attempts:
                     self._phantoms += keys if end_turn else []
                     pause = next(waits)
                     if has_locks:
-                        # The queue limits the load, and a long pause would favour newcomers.
+                        # Waiting for locks limits the load, and a long pause favours newcomers.
                         pause = min(pause, jitter.uniform(1, 2) * (time.monotonic() - began))
                     if pause > self._remaining:
                         raise

@@ -73,7 +73,7 @@ class Failure(NamedTuple):
         """Whether this refusal also decides the earlier attempts of a write."""
         code, problem = self.error.code, self.error.problem
         if code == "request_too_large":
-            # Without `actual`, the limit is one of the stored keys that the request covers.
+            # Without `actual`, the stored keys exceed the limit, and they change between attempts.
             return "actual" in problem
         if code == "invalid_argument":
             mistakes = problem.get("errors", ())

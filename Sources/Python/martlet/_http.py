@@ -102,7 +102,7 @@ class Response:
             room -= len(line)
             name, _, value = line.partition(":")
             name, value = name.lower(), value.strip()
-            # Two different lengths thereby become an invalid one.
+            # Repeated fields are joined, so two different Content-Lengths make an invalid one.
             is_new = fields.get(name, value) == value
             fields[name] = value if is_new else f"{fields[name]}, {value}"
         return fields, room

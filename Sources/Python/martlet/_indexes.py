@@ -118,7 +118,7 @@ class Indexes(Reads):
 
 
 def _path(name: str) -> str:
-    # The node checks the name. These ones would lead a proxy to another route.
+    # The node validates the name. Only names that would lead to another route are refused here.
     if name in ("", ".", "..") or "/" in name:
         raise ValueError("The name of an index is one word, such as by-email.")
     return f"/v1/indexes/{quote(name)}"

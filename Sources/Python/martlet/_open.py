@@ -68,7 +68,7 @@ class Steps:
     def __init__(self, reads: Reads, ttl: Seconds, wait: Seconds) -> None:
         self.id: str | None = None
         self.version: int | None = None
-        # Steps need no turn. The waiters for a key would take all turns away from its holder.
+        # Steps bypass the client's queue, which the waiters for a key could fill before its holder.
         self._reads = Reads(reads.transport, reads.runtime.until(Stop()), reads.timeout)
         self._ttl, self._wait = to_seconds(ttl, "ttl"), to_seconds(wait, "wait")
         self._is_new, self._is_open = True, False
@@ -263,7 +263,7 @@ class Steps:
             raise RuntimeError("A transaction takes one step at a time. Use get_many or put_many.")
         try:
             if self.id is None:
-                # It begins without a step, so that a lost response leaves no lock behind.
+                # The transaction begins empty, so that a lost response leaves no lock behind.
                 anchor = encode("key", key[:ANCHOR_BYTES]) if key else {}
                 body = encode_body({"ttl_seconds": self._ttl, **anchor})
                 self.id = (await self._reads.send(Request("POST", "/v1/txns", body)))["txn_id"]

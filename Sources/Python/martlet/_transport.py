@@ -170,7 +170,7 @@ class Transport:
         source = self.credentials
         try:
             sender = source.find(error._sender) or await source.current(runtime, timeout)
-            # With a new client, the caller vouches for the token.
+            # Only this client's own secrets are compared. A new client trusts its token.
             if source.has_changed and error._sender != digest_of(sender.header):
                 raise _unknown_outcome(error.request, error._sender, _OTHER_SECRET) from error
             return await self.send(runtime, error.request, timeout, sender=sender)

@@ -197,7 +197,7 @@ class Follower:
     async def _read_stream(self) -> None:
         transport, runtime = self._reads.transport, self._reads.runtime
         if self._stream is None and transport.needs_owner:
-            # Unlike a stream, a poll asks for the owner of its secret.
+            # A poll comes first, because only a poll finds out who owns the secret.
             return await self._fetch(1)
         try:
             if self._stream is None or self._stream.is_inherited:

@@ -49,7 +49,7 @@ def warn_of_missing(client: Client, version: int, prefix: str, columns: Sequence
     for limit in _SEARCHED_ROWS:
         if not columns:
             return
-        # As a bool, no value makes the page large.
+        # The columns are read as bool, so that large values do not fill the page.
         declared = [{**column.fields, "type": "bool"} for column in columns]
         asked = {**body, "columns": declared, "limit": limit}
         try:
@@ -73,5 +73,5 @@ def warn_of_missing(client: Client, version: int, prefix: str, columns: Sequence
 
 
 def _warn(text: str) -> None:
-    # The caller of `Snapshot.table`.
+    # The warning points at the caller of `Snapshot.table`.
     warnings.warn(text, stacklevel=5)

@@ -43,7 +43,7 @@ def plan(
     try:
         description = describe(client, prefix, version).document
     except AccessDenied as error:
-        # A token may cover only the rows.
+        # A token may be allowed to read the rows, but not their description.
         if error.code != "permission_denied":
             raise
         description = None

@@ -37,7 +37,7 @@ def _row(entry: Entry, query: Query) -> Json:
 
 def _follow(parts: list[str], row: Json) -> object:
     """A name may have dots too. Among equal paths, the one with the longest last name counts."""
-    # The value after each number of parts.
+    # `found[n]` is the value that the first n parts of the path lead to.
     found: dict[int, object] = {0: row}
     for start in range(len(parts)):
         parent = found.get(start)
