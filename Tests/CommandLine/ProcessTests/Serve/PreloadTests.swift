@@ -4,8 +4,8 @@ import ProcessSupport
 import Testing
 
 @Suite struct PreloadTests {
-    @Test(arguments: ["martlet", "martlet-sim"])
-    func aLibraryThatSetsAVariableTakesNoArguments(name: String) throws {
+    @Test(arguments: [Program.binary, Program.builtFolder.appending(path: "martlet-sim")])
+    func aLibraryThatSetsAVariableTakesNoArguments(executable: URL) throws {
         try withFolder { folder in
             let source = """
                 #include <stdlib.h>
@@ -15,7 +15,7 @@ import Testing
             try Tool.shell("cc -shared -fPIC -o agent.so agent.c", in: folder)
             var program = Program("--no-such-option")
                 .with("LD_PRELOAD", folder.appending(path: "agent.so").path)
-            program.executable = Program.binary.deletingLastPathComponent().appending(path: name)
+            program.executable = executable
             let outcome = try program.run()
             #expect(outcome.status == 64, "\(outcome.text)")
             #expect(outcome.messages.contains("'--no-such-option'"), "\(outcome.messages)")
