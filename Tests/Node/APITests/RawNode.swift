@@ -166,6 +166,12 @@ struct RawNode {
             readVersion = named
         }
         var transaction = transaction
+        // A gateway draws the keys of inserts. Otherwise a second insert finds its key taken.
+        for _ in 0..<transaction.missingKeyCount {
+            let number = state.oracle.next(at: wall).rawValue
+            var drawn = number..<number + 1
+            transaction.drawKeys(from: &drawn)
+        }
         if transaction.isUndo {
             transaction.asOf = .version(readVersion)
             readVersion = .newest
