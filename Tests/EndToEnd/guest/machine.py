@@ -17,7 +17,8 @@ from guest.system import initrd, system
 
 # An emulated guest needs up to a minute of CPU time for a step, and may share its core.
 GUEST_SECONDS = patience(600)
-HAS_KVM = os.access("/dev/kvm", os.R_OK | os.W_OK)
+# Some virtual machines offer a /dev/kvm under which Debian's kernel stops while it boots.
+USES_KVM = os.environ.get("GUEST_KVM") == "1"
 # These units only cost time.
 MASKED = """
     systemd-udevd.service systemd-udev-trigger.service systemd-logind.service apparmor.service
@@ -188,7 +189,7 @@ class Guest:
         on_host(script, self.folder)
 
     def accelerator(self):
-        if HAS_KVM:
+        if USES_KVM:
             return "-accel kvm -cpu host"
         # With -icount the guest's clock follows its instructions, so a slow host causes no timeouts
         # in it. A kernel with several processors does not boot that way.
