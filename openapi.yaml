@@ -1514,7 +1514,7 @@ paths:
       tags: [Transactions]
       summary: List the locks of running transactions
       description: |
-        A transaction of more than 1000 keys or 1 MiB is divided into parts, and holds a lock for
+        A `/v1/txn` of more than 1000 keys or 1 MiB is divided into parts, and holds a lock for
         each part until it ends. Open transactions are listed while they hold or wait for a key.
         This request never waits for a lock.
       parameters:

@@ -24,7 +24,7 @@ import peers
 import results
 from peers import JSON, KEYS, VALUE, Client, Request, key
 
-ONE_PHASE_KEYS = 1000  # the most increments that commit in one phase
+ONE_PHASE_KEYS = 1000  # the most keys that commit in one phase
 LARGE_CLIENTS = 10
 LARGE_KEYS = 10_000
 LARGE_VALUE_BYTES = 1632  # with keys and JSON, a body of just under 16 MiB
@@ -47,11 +47,6 @@ def puts(indexes, value=VALUE.decode):
     return json.dumps({"then": ops}, separators=(",", ":")).encode()
 
 
-def increments(indexes):
-    ops = [{"op": "increment", "key": key(index)} for index in indexes]
-    return json.dumps({"then": ops}, separators=(",", ":")).encode()
-
-
 def transact(server, bodies, connections):
     """Medians of wrk's figures and of `per_core`, the transactions per CPU second of all nodes."""
     request = Request("POST", lambda i: "/v1/txn", lambda i: bodies[i], JSON, len(bodies))
@@ -68,7 +63,7 @@ def measure_phases():
     yield "nodes", "keys", "phases", "one client: p50, ms", "p99, ms", "8 clients: transactions/s"
     for nodes, phases in itertools.product((1, 3), (1, 2)):
         size = ONE_PHASE_KEYS + phases - 1
-        bodies = [increments(range(n * size, (n + 1) * size)) for n in range(100)]
+        bodies = [puts(range(n * size, (n + 1) * size)) for n in range(100)]
         with running(nodes) as server:
             one, many = transact(server, bodies, 1), transact(server, bodies, 8)
         yield nodes, size, phases, one["p50"], one["p99"], many["rate"]

@@ -18,7 +18,7 @@ CLIENTS_PER_NODE = 6
 # The rounds of each client, which together outweigh the start of the nodes by far.
 ROUNDS = 40
 # The rows of each client's bulk commit: more than an ordinary commit of one phase may have.
-BULK_ROWS = 1000
+BULK_ROWS = 1200
 # Each is a region. The last one has the indexes.
 TABLES = ("a/", "b/", "c/", "d/")
 NAME, TEAM = ({"name": name, "type": "text"} for name in ("name", "team"))
@@ -87,7 +87,7 @@ def send_queries(client: Client, table: str, row: Json) -> None:
 
 
 def send_bulk(client: Client, prefix: str) -> None:
-    """Writes new keys of one region as an import does."""
+    """Commits many new keys of one region."""
     row = {"op": "put", "value_json": {"note": "x" * 80}}
     ops = [row | {"key": f"{prefix}{number:05}"} for number in range(BULK_ROWS)]
     version = client.succeed("GET", "/v1/version")["version"]

@@ -175,6 +175,8 @@ def sizes_of_parts(trial):
         step = trial.random.choice([1, 2])
         ops = [put(draft(number * step), "v" * size) for number in range(count)]
         trial.expect(None, "POST", "/v1/txn", {"then": ops})
+        version = trial.version()
+        trial.expect(None, "POST", "/v1/commit", {"read_version": version, "ops": ops})
 
 
 def range_deletes(trial):

@@ -21,18 +21,19 @@ def keys(client, width, salt=0):
     return [f"{number:05}/{client:02}/{salt}".rjust(width, "k") for number in numbers]
 
 
+def send_commit(node, writes, headers=None):
+    body = {"read_version": node.get("/v1/version")["version"], "ops": writes}
+    return node.send("POST", f"/v1/commit?{WAIT}", body, headers or {})
+
+
 def long_keys(cluster, node, client):
-    return node.send(
-        "POST", f"/v1/txn?{WAIT}", {"then": [put(key) for key in keys(client, 300)]}
-    )
+    return send_commit(node, [put(key) for key in keys(client, 300)])
 
 
 def expiring_rows(cluster, node, client):
     value = json.dumps({"email": "x" * 60})
     puts = [put(key, value) | {"ttl_seconds": 600} for key in keys(client, 50)]
-    return node.send(
-        "POST", f"/v1/txn?{WAIT}", {"then": puts}, {"Idempotency-Key": f"{client}"}
-    )
+    return send_commit(node, puts, {"Idempotency-Key": f"{client}"})
 
 
 def all_lists(cluster, node, client):

@@ -180,9 +180,7 @@ def test_ten_thousand_regions_are_paged(page, node):
 @contextlib.contextmanager
 def stopped_commit(node):
     """Three parts of two keys. Each is locked on a reader thread, and the last one pauses there."""
-    # Plain puts would commit in one phase.
-    put = {"op": "put", "value": "v" * 400_000, "return_previous": True}
-    puts = [put | {"key": f"<k{number}>"} for number in range(6)]
+    puts = [{"op": "put", "key": f"<k{number}>", "value": "v" * 400_000} for number in range(6)]
     failpoint = "/v1/debug/failpoints/read.begin"
     # The first write starts the searches for expiries and for garbage. Each has one read at a time,
     # so they stay in the first two pauses and take no step of the commit.

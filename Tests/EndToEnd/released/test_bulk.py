@@ -25,9 +25,11 @@ def test_both_programs_lead_bulk_writes(tmp_path: Path) -> None:
         region = cluster.region_of("a", "kv")["region_id"]
         for count, leader in enumerate([earlier, later], 1):
             cluster.transfer_leader(region, leader.id)
-            gateway.succeed(
-                "POST", "/v1/txn", {"then": [put(f"k{n}") for n in range(2_000)]}
-            )
+            commit = {
+                "read_version": gateway.get("/v1/version")["version"],
+                "ops": [put(f"k{n}") for n in range(2_000)],
+            }
+            gateway.succeed("POST", "/v1/commit", commit)
             assert gateway.metric("martlet_txn_two_phase_total") == count
             gateway.succeed("POST", "/v1/delete-range", {"all": True})
 

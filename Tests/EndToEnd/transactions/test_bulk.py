@@ -21,16 +21,19 @@ def version(cluster):
     return cluster.succeed("GET", "/v1/version")["version"]
 
 
-def test_every_route_commits_in_one_phase(cluster):
+def commit_of(cluster, writes):
+    return {"read_version": version(cluster), "ops": writes}
+
+
+def test_every_commit_has_one_phase(cluster):
     before = two_phase_count(cluster)
-    cluster.succeed("POST", "/v1/txn", {"then": rows("k/a")})
-    cluster.succeed(
-        "POST", "/v1/commit", {"read_version": version(cluster), "ops": rows("k/b")}
-    )
+    cluster.succeed("POST", "/v1/commit", commit_of(cluster, rows("k/b")))
     ok(Txn(cluster, *rows("k/c")).commit())
     new = [row | {"must_be_absent": True} for row in rows("k/d")]
     ok(Txn(cluster, key="k/d").commit({"ops": new}))
     assert two_phase_count(cluster) == before
+    cluster.succeed("POST", "/v1/txn", {"then": rows("k/a")})
+    assert two_phase_count(cluster) == before + 1
     assert cluster.succeed("GET", "/v1/count?prefix=k/")["count"] == 4 * ROWS
 
 
@@ -49,10 +52,11 @@ def test_one_changed_key_refuses_all(cluster):
 
 def test_a_bulk_commit_waits_for_a_holder(cluster):
     holder = Txn(cluster, put("k05000", "first"))
+    body = commit_of(cluster, rows("k"))
     commit = holder.blocks(
-        cluster[0].send, "POST", "/v1/txn?timeout_ms=300000", {"then": rows("k")}
+        cluster[0].send, "POST", "/v1/commit?timeout_ms=300000", body
     )
-    ok(holder.commit())
+    ok(holder.rollback())
     ok(commit.result())
     assert cluster[0].send("GET", "/v1/kv/k05000").text == "1"
 
@@ -71,13 +75,10 @@ def test_indexes_may_need_two_phases(new_cluster):
         (users("users/b", 250), 1),
         (users("unique/", 9), 2),
     ):
-        cluster.succeed("POST", "/v1/txn", {"then": body})
+        cluster.succeed("POST", "/v1/commit", commit_of(cluster, body))
         assert two_phase_count(cluster) == count
-    problem(
-        cluster[0].send("POST", "/v1/txn", {"then": users("unique/a", 9)}),
-        409,
-        "unique_violation",
-    )
+    duplicates = commit_of(cluster, users("unique/a", 9))
+    problem(cluster[0].send("POST", "/v1/commit", duplicates), 409, "unique_violation")
 
 
 def test_a_busy_key_leaves_the_others_locked(cluster):

@@ -1,7 +1,7 @@
 /// Decides by the size of a transaction within one region whether it commits in one phase.
 ///
-/// Any transaction up to the size of a part does. Plain puts and deletes may be several times as
-/// large, because a reader thread can encode them. Such a *bulk commit* writes each key once
+/// Any transaction up to the size of a part does. A commit of plain puts and deletes may be several
+/// times as large, because a reader thread can encode it. Such a *bulk commit* writes each key once
 /// instead of three times. It never waits at its leader, which returns it for two phases instead.
 internal import Base
 internal import JSONPatches
@@ -24,8 +24,11 @@ package struct CommitLimits: Hashable, Sendable {
         (self.keys, self.bytes, self.bulkKeys) = (keys, bytes, bulkKeys)
     }
 
+    /// Only optimistic and open transactions have a commit. Released programs rely on finding the
+    /// locks of a large `/v1/txn` in `/v1/locks`.
     package func fitsOneEntry(_ transaction: Transaction) -> Bool {
-        allowsBulk && size(ofPlain: transaction) != nil
+        let isCommit = transaction.readSet != nil || transaction.hold != nil
+        return allowsBulk && isCommit && size(ofPlain: transaction) != nil
     }
 
     /// The bytes that a bulk commit counts at its leader; nil for any other transaction. Small keys

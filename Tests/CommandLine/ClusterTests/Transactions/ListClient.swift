@@ -87,7 +87,7 @@ struct ListClient {
         Int.random(in: 0..<count, using: &generator) == 0
     }
 
-    /// Sometimes returns enough further writes for a bulk commit, or with increments two phases.
+    /// Sometimes returns enough further writes to require two phases.
     private mutating func drawPadding() -> [String] {
         guard chance(oneIn: 4) else { return [] }
         return (0..<onePhaseKeysMax).map { #"{"op":"put","key":"m\#(number)/\#($0)","value":""}"# }

@@ -3,7 +3,7 @@ import Base
 import Foundation
 import HTTP
 
-/// The most keys that a transaction with increments commits in one phase.
+/// The most keys that a transaction commits in one phase.
 let onePhaseKeysMax = 1_000
 
 extension ClientRequest {

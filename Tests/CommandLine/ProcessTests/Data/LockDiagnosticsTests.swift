@@ -30,7 +30,7 @@ import Testing
             try leader.waitForHit(of: "read.begin", after: 1)
             try withFollower(of: leader) { follower in
                 // Three parts of two keys. Each prewrite runs on a reader thread; the last stops.
-                let puts = try savePuts(6, valueBytes: 400_000, returnsPrevious: true, in: folder)
+                let puts = try savePuts(6, valueBytes: 400_000, in: folder)
                 let client = try follower.curl("POST", "/v1/txn?timeout_ms=300000", puts).start()
                 defer { client.kill() }
                 try leader.waitForHit(of: "read.begin", after: 2)

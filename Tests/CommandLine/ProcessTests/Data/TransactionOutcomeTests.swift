@@ -13,14 +13,10 @@ func withFailpointNode(_ body: (FaultyNode, URL) throws -> Void) throws {
 }
 
 /// Saves a transaction that puts the keys `k/10000`, `k/10001` and so on.
-/// - Parameter returnsPrevious: the puts then read, and make no bulk commit.
 /// - Returns: the arguments with which curl sends it.
-func savePuts(_ count: Int, valueBytes: Int, returnsPrevious: Bool = false, in folder: URL) throws
-    -> [String]
-{
+func savePuts(_ count: Int, valueBytes: Int, in folder: URL) throws -> [String] {
     let value = String(repeating: "v", count: valueBytes)
-    let put = returnsPrevious ? #""op":"put","return_previous":true"# : #""op":"put""#
-    let puts = (0..<count).map { #"{\#(put),"key":"k/\#(10_000 + $0)","value":"\#(value)"}"# }
+    let puts = (0..<count).map { #"{"op":"put","key":"k/\#(10_000 + $0)","value":"\#(value)"}"# }
     let file = folder.appending(path: "puts.json")
     try Data(#"{"then":[\#(puts.joined(separator: ","))]}"#.utf8).write(to: file)
     return ["--json", "@\(file.path)"]

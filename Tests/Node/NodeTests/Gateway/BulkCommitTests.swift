@@ -14,17 +14,19 @@ import Transactions
     ) -> ExchangeID {
         let value = String(repeating: "v", count: valueBytes)
         let puts = (0..<count).map { #"{"op":"put","key":"\#(prefix)\#($0)","value":"\#(value)"}"# }
-        let body = #"{"then":[\#(puts.joined(separator: ","))\#(extra)]}"#
-        return host.send(.post, "/v1/txn", body, [.contentType: "application/json"])
+        let body = #"{"read_version":"0","ops":[\#(puts.joined(separator: ","))\#(extra)]}"#
+        return host.send(.post, "/v1/commit", body, [.contentType: "application/json"])
     }
 
-    /// Lets the requests succeed, and returns how many of them have had two phases.
-    private static func twoPhaseCount(of exchanges: [ExchangeID], on host: inout NodeHost) -> Int? {
+    /// Lets the requests succeed, and returns how many commits have had two phases and this result.
+    private static func twoPhaseCount(
+        of exchanges: [ExchangeID], result: String = "committed", on host: inout NodeHost
+    ) -> Int? {
         host.settle()
         let responses = host.responses
         for exchange in exchanges { #expect(responses[exchange]?.map(\.status) == [200]) }
         let lines = host.run(.get, "/metrics")?.text.split(separator: "\n")
-        let series = #"martlet_txn_two_phase_total{result="committed"} "#
+        let series = #"martlet_txn_two_phase_total{result="\#(result)"} "#
         return lines?.first { $0.hasPrefix(series) }.flatMap { Int($0.dropFirst(series.count)) }
     }
 
@@ -36,7 +38,7 @@ import Transactions
         #expect(twoPhaseCount == expected)
     }
 
-    @Test func aReaderThreadDecidesEvenBlindWrites() {
+    @Test func aReaderThreadDecides() {
         var host = NodeHost()
         _ = Self.send("k", to: &host)
         host.endTurn()
@@ -46,7 +48,7 @@ import Transactions
 
     @Test func otherWorkThanPlainWritesIsCut() {
         var host = NodeHost()
-        let exchange = Self.send("k", extra: #",{"op":"increment","key":"n"}"#, to: &host)
+        let exchange = Self.send("k", extra: #",{"op":"delete_range","prefix":"n"}"#, to: &host)
         let twoPhaseCount = Self.twoPhaseCount(of: [exchange], on: &host)
         #expect(twoPhaseCount == 1)
     }
@@ -64,7 +66,9 @@ import Transactions
     @Test func oneThatWouldWaitGetsTwoPhases() {
         var host = NodeHost()
         let exchanges = ["a", "a", "b"].map { Self.send($0, to: &host) }
-        let twoPhaseCount = Self.twoPhaseCount(of: exchanges, on: &host)
+        // The second conflicts with the first.
+        let others = [exchanges[0], exchanges[2]]
+        let twoPhaseCount = Self.twoPhaseCount(of: others, result: "not_committed", on: &host)
         #expect(twoPhaseCount == 1)
     }
 
@@ -73,7 +77,7 @@ import Transactions
         let room = Limits.bulkBytesPerCore / Limits.bytesPerBulkCommit
         for round in 1...2 {
             let exchanges = (0...room).map {
-                Self.send("\($0)/", count: 3, valueBytes: (1 << 20) - 10, to: &host)
+                Self.send("\(round)/\($0)/", count: 3, valueBytes: (1 << 20) - 10, to: &host)
             }
             let twoPhaseCount = Self.twoPhaseCount(of: exchanges, on: &host)
             #expect(twoPhaseCount == round)

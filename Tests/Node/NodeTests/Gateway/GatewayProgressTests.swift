@@ -23,8 +23,8 @@ import Transactions
     @Test func aRequestForATimestampFollowsTheLeader() {
         var lone = LoneGateway()
         lone.leads(.store(StoreID(2)))
-        let counts = (0...Limits.keysPerPart).map { #"{"op":"increment","key":"\#($0)"}"# }
-        lone.ask(.post, "/v1/txn", #"{"then":[\#(counts.joined(separator: ","))]}"#)
+        let deletes = (0...Limits.keysPerPart).map { #"{"op":"delete","key":"\#($0)"}"# }
+        lone.ask(.post, "/v1/txn", #"{"then":[\#(deletes.joined(separator: ","))]}"#)
         lone.leads(.store(StoreID(2)))
         lone.leads(.store(StoreID(3)))
         let asked = lone.sent.compactMap { envelope -> StoreID? in

@@ -91,7 +91,8 @@ import Transactions
             let puts: [Transaction.Operation] = (0..<keys).map {
                 .put(Key(utf8: "k\($0)"), value, timeToLive: nil, returnPrevious: false)
             }
-            return CommitPlan(Transaction(then: puts + more), limits: CommitLimits())?.anchors.count
+            let commit = Transaction(then: puts + more, readSet: .init(version: .zero))
+            return CommitPlan(commit, limits: CommitLimits())?.anchors.count
         }
         #expect(partCount(keys: 1_000, valueBytes: 1, [.get(Key(utf8: "k1"))]) == nil)
         #expect(partCount(keys: 1_001, valueBytes: 1, [.get(Key(utf8: "k1"))]) == 2)
