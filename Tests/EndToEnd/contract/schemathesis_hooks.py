@@ -18,6 +18,7 @@ from json_rules import judge_member, judge_patch, judge_prefix  # noqa: E402
 from operation_fields import (  # noqa: E402
     ADDRESS, BODIES, BOUNDS, CONDITIONS, KEY_BYTES, KV, LISTS, OWN_TAG, QUERIES, RAW, READS_ONLY,
     RULE, PATCHES, STEPS, STEP_PARAMETERS, STEP_PATHS, TAGS, VALUES, VALUE_BYTES, is_version, plain)
+from placement_rules import judge_placement  # noqa: E402
 from query_samples import QUERY_PATHS, is_sample, repaired_query  # noqa: E402
 from repairs import repaired, repaired_undo, repaired_lists, repaired_rule  # noqa: E402
 from twins import Wrong, decoded, without_nulls  # noqa: E402
@@ -171,24 +172,6 @@ def judge_conditions(fields, conditions):
         raise Wrong("what must be there, or if_absent")
     if conditions and (named or fields.get("if_absent")):
         raise Wrong("a condition in a field or in the header, not both")
-
-
-def judge_placement(case):
-    body = without_nulls(case.body)
-    if case.path.endswith("/move") and body.get("from_store_id") == body.get("to_store_id"):
-        raise Wrong("a move names two stores")
-    if case.path != "/v1/settings":
-        return
-    labels = body.get("spread_by", [])
-    if len(set(labels)) < len(labels):
-        raise Wrong("a label is named once")
-    if body.get("async_outcomes") is False:
-        raise Wrong("async_outcomes cannot be turned off")
-    if body.get("leader_zone"):
-        raise Wrong("the leaders' zone has a store")
-    is_named = any(name.lower() == "idempotency-key" for name in case.headers or {})
-    if is_named and body.keys() - {"history_seconds"}:
-        raise Wrong("the settings of placement take no Idempotency-Key")
 
 
 def judge_value(method, key, body):
