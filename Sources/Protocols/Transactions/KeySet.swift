@@ -29,12 +29,28 @@ package struct KeySet: Hashable, Sendable {
         return first < ranges.count && ranges[first].overlaps(range)
     }
 
-    /// Searches the larger set for each element of the smaller one. The parts of a transaction are
-    /// intervals, so that their bounds already decide.
+    /// The parts of a transaction are intervals, so that their bounds already decide.
     package func overlaps(_ other: KeySet) -> Bool {
         guard count <= other.count else { return other.overlaps(self) }
         guard count == 1 || !precedes(other) && !other.precedes(self) else { return false }
-        return keys.contains { other.contains($0) } || ranges.contains { other.overlaps($0) }
+        if ranges.contains(where: other.overlaps) { return true }
+        guard count > 1, count * Self.stepsOfSearch > other.count else {
+            return keys.contains { other.contains($0) }
+        }
+        return sharesKey(with: other) || other.ranges.contains(where: overlaps)
+    }
+
+    /// About the comparisons of one binary search. Sets that differ less in size are merged.
+    private static let stepsOfSearch = 8
+
+    private func sharesKey(with other: KeySet) -> Bool {
+        var (own, others) = (0, 0)
+        while own < keys.count, others < other.keys.count {
+            let order = compareBytes(keys[own].bytes, other.keys[others].bytes)
+            if order == 0 { return true }
+            if order < 0 { own += 1 } else { others += 1 }
+        }
+        return false
     }
 
     /// Whether all its keys are below all keys of the other set.
