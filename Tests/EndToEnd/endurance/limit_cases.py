@@ -274,6 +274,8 @@ def combinations(trial):
         path, name = random.choice(
             [("/v1/raw/batch", "ops"), ("/v1/batch", "ops"), *[("/v1/txn", "then")] * 2]
         )
+        if path == "/v1/raw/batch" and any(op["op"] == "count" for op in ops):
+            path = "/v1/batch"
         is_named = path == "/v1/txn" and random.random() < 0.3
         headers = trial.idempotency_key() if is_named else {}
         trial.hurry("POST", path, {name: ops * max(copies, 1)}, headers)
