@@ -1,7 +1,8 @@
 /// One core of a simulated node: the loop of `Runtime`, with an inbox instead of sockets.
 ///
 /// A turn processes the inbox with one clock reading, ends as `TurnEnd` says, and returns the
-/// output of the units. A number of steps stands for the time of its slice.
+/// output of the units. A number of steps stands for the time of its slice. A turn can also stay
+/// open for later events, while the disk and the other cores go on.
 internal import API
 internal import Base
 internal import Commands
@@ -68,6 +69,8 @@ final class SimCore {
     private let rules: HostRules
 
     private var queue = CoreQueue()
+    /// The output so far of a turn that has stayed open.
+    private var openTurn: Output?
     private var stepsLeft = 0
     private var effects: Deque<Effect> = []
 
@@ -86,7 +89,9 @@ final class SimCore {
     /// A compaction may drop values that expired up to this time.
     func timeOfExpiry(at now: Now) -> WallTime? { units.shard.timeOfExpiry(at: now) }
 
-    var hasEvents: Bool { !inbox.isEmpty || !queue.isEmpty }
+    var isTurnOpen: Bool { openTurn != nil }
+
+    var hasEvents: Bool { !inbox.isEmpty || !queue.isEmpty || isTurnOpen }
 
     func receive(_ event: Event) { inbox.append(event) }
 
@@ -111,8 +116,11 @@ final class SimCore {
     typealias Tracing = (_ unit: UnitAddress.Unit, Trace.Content) -> Void
 
     /// Takes the first `count` events of the inbox as one turn, whose slice ends after `steps`.
-    func turn(taking count: Int, steps: Int, at now: Now, trace: Tracing) -> Output {
-        var output = Output()
+    /// A turn that stays open returns nil, and the next call continues it.
+    func turn(taking count: Int, steps: Int, staysOpen: Bool, at now: Now, trace: Tracing)
+        -> Output?
+    {
+        var output = openTurn.take() ?? Output()
         stepsLeft = steps
         let hasBacklog = !queue.isEmpty
         for event in inbox.prefix(count) {
@@ -124,6 +132,10 @@ final class SimCore {
         }
         inbox.removeFirst(min(count, inbox.count))
         stepQueue(at: now, &output, trace)
+        guard !staysOpen else {
+            openTurn = output
+            return nil
+        }
         var end = TurnEnd()
         while let event = end.next(for: units) {
             if event.unit == .shard {

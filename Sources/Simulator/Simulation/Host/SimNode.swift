@@ -75,6 +75,8 @@ final class SimNode {
     var syncTakes: UInt64?
     /// Overrides the latency of data writes, in nanoseconds.
     var applyTakes: UInt64?
+    /// A scenario keeps the turns of its cores open until then.
+    var lingersUntil = Instant.origin
 
     /// `founders` is the number of initial members; stores with higher numbers have to join.
     /// `isSolo` means that the simulation has no other node.

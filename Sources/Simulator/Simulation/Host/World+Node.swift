@@ -16,6 +16,8 @@ extension World {
     private static let overdueTurnsMax = 2_000
     /// About as many small steps as a real core takes between two polls.
     private static let stepsPerSlice = 512
+    /// Long enough for most writes of the data and their reports.
+    private static let openTurnNanosecondsMax: UInt64 = 500_000
 
     private func shardSettings(of node: SimNode) -> ShardSettings {
         var settings = ShardSettings(
@@ -126,10 +128,10 @@ extension World {
         scheduleTurn(of: core, place)
     }
 
-    private func scheduleTurn(of core: SimCore, _ place: CorePlace) {
+    private func scheduleTurn(of core: SimCore, _ place: CorePlace, within limit: UInt64 = 20_000) {
         guard !core.turnIsScheduled, core.pausedUntil == nil else { return }
         core.turnIsScheduled = true
-        events.schedule(.turn(place), after: hostStream.next() % 20_000)
+        events.schedule(.turn(place), after: hostStream.next() % limit)
     }
 
     func turn(_ place: CorePlace) {
@@ -144,7 +146,9 @@ extension World {
             ? 1 + Int(hostStream.next() % UInt64(whole)) : whole
         let world = events.now
         let (steps, now) = (drawSlice(), node.clock.now(at: world))
-        let output = core.turn(taking: count, steps: steps, at: now) { unit, content in
+        let staysOpen = world < node.lingersUntil || !core.isTurnOpen && drawsOpenTurn(on: node)
+        let output = core.turn(taking: count, steps: steps, staysOpen: staysOpen, at: now) {
+            unit, content in
             trace.note(world, node: node.id, .unit(unit, core: core.index), content)
             observeSteps(content, node)
             if case .event(.received(let envelope)) = content { observeReleases(in: envelope) }
@@ -154,6 +158,9 @@ extension World {
                 node.hasCaughtUp = true
             }
             steady?.observe(content)
+        }
+        guard let output else {
+            return scheduleTurn(of: core, place, within: Self.openTurnNanosecondsMax)
         }
         leave(output, core, node)
         checkReplicas(of: core, node, touched: output.touched)
@@ -179,6 +186,13 @@ extension World {
             return Self.stepsPerSlice
         }
         return 1 + Int(hostStream.next() % 4)
+    }
+
+    /// A real core, or another thread, writes to the engine between the steps of one turn. In some
+    /// worlds a turn therefore stays open while a write of the data is under way.
+    private func drawsOpenTurn(on node: SimNode) -> Bool {
+        options.script == nil && steady == nil && options.seed % 4 == 2
+            && !node.disk.dataQueue.isIdle && hostStream.chance(1, in: 2)
     }
 
     private func leave(_ output: SimCore.Output, _ core: SimCore, _ node: SimNode) {

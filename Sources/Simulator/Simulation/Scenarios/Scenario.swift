@@ -31,6 +31,7 @@
 ///     wipe 1                 it loses its disk and is another store from then on
 ///     slow 1 700             each sync of its log takes so long; `slow 1 0`: as before
 ///     lag 1 700              the same for each write of its data
+///     linger 1 60            the turns of its cores do not end for so long
 ///     fill 1 / clear 1       its disk has room for deletes only, and has room again
 ///     clock 1 -700           its wall clock is set back, or ahead, by so much
 ///     add 4 at 1 / remove 2 at 1 / transfer 3 at 1       operator requests
@@ -263,6 +264,9 @@ package struct Scenario {
             guard let node = nodes.first, numbers.count == 2 else { return false }
             let latency = numbers[1] == 0 ? nil : UInt64(numbers[1]) * 1_000_000
             if verb == "slow" { node.syncTakes = latency } else { node.applyTakes = latency }
+        case "linger":
+            guard let node = nodes.first, numbers.count == 2 else { return false }
+            node.lingersUntil = world.events.now + .milliseconds(numbers[1])
         case "clock":
             guard let node = nodes.first, numbers.count == 2 else { return false }
             node.clock.jump(byMilliseconds: Int64(numbers[1]), at: world.events.now)
