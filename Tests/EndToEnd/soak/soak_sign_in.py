@@ -10,10 +10,11 @@ from admin import right
 from harness import WAIT_SECONDS, Cluster, require
 from signin.issuer import TOLERANCE, Issuer
 
-# A JWT ends after the first time, and the service takes the next one after the second.
-LIFETIME_SECONDS, RENEWAL_SECONDS = 10, 8
+# A JWT ends after the first time, and the service takes the next one after the second. The
+# difference exceeds the ten seconds for which a JWT with a new key may get 503.
+LIFETIME_SECONDS, RENEWAL_SECONDS = 25, 8
 # The pause between two visitors, and the number of visitors between two changes of the keys.
-PAUSE_SECONDS, VISITORS_PER_ROTATION = 0.5, 40
+PAUSE_SECONDS, VISITORS_PER_ROTATION = 0.5, 60
 ALGORITHMS = ["RS256", "ES256", "EdDSA"]
 
 

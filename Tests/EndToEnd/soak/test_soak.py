@@ -188,7 +188,9 @@ class Soak:
                 run.add_done_callback(lambda _: load.stop.set())
             try:
                 report = endurance.observe(load, MINUTES)
-                self.busy_version = db.version()
+                # An error of this request must not hide that of the client which has failed.
+                if not load.stop.is_set():
+                    self.busy_version = db.version()
             finally:
                 load.stop.set()
         for run in runs:
