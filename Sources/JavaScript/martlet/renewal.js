@@ -48,15 +48,16 @@ export function noteStatus(secret, status) {
 }
 
 /**
- * Returns the error if the node gives no response.
+ * Returns the error if the node neither accepts nor refuses the secret.
  * @param {Secret} secret @param {Send} send
  */
 async function askOwner(secret, send) {
   if (secret.isOwnerAsked || !secret.header) return;
   const outcome = await send(OWNER_CALL, secret.header);
+  const status = statusOf(outcome);
   // In a browser, a proxy that blocks this route also gives no status, and must not stop writes.
-  if (!statusOf(outcome) && !isBrowser) return outcome;
-  if (!noteStatus(secret, statusOf(outcome))) return;
+  if (!status && isBrowser) return;
+  if (!noteStatus(secret, status)) return status === 401 ? undefined : outcome;
   // A rotation keeps the id of a token. Callers that share a token differ in their subject.
   const { id, subject, jwt } = outcome ?? {};
   const owner = id && JSON.stringify(subject === undefined ? [id] : [jwt?.issuer ?? id, subject]);
@@ -95,6 +96,8 @@ export class Renewal {
   #caller;
   /** @type {unknown} Why the source had no secret when it was last asked. */
   #sourceFailure;
+  /** @type {unknown} Why the node has neither accepted nor refused the last successor. */
+  #undecided;
 
   /** @param {TokenSource} source @param {Secret} secret @param {Caller} [caller] */
   constructor(source, secret, caller) {
@@ -111,14 +114,16 @@ export class Renewal {
     const isRenewable = this.#source.isRenewable && !new Headers(call.headers).has("authorization");
     for (let renewals = 0; ; renewals++) {
       if (isRenewable && (call.write === "repeatable" || this.#source.isFunction)) {
-        const silence = await this.#prepare(limits, send);
-        if (silence) return { outcome: silence, wasSent: false };
+        const undecided = await this.#prepare(limits, send);
+        if (undecided && !statusOf(undecided)) return { outcome: undecided, wasSent: false };
       }
       const outcome = await send(call, this.secret.header);
       if (!isRenewable) return { outcome, wasSent: true };
       noteStatus(this.secret, statusOf(outcome));
       const mayRenew = statusOf(outcome) === 401 && !this.#lacksOwner && renewals < RENEWALS_MAX;
       if (mayRenew && await this.#renew(call, limits, send)) continue;
+      // A 401 would end the call, although its next secret may soon be accepted.
+      if (mayRenew && this.#undecided) return { outcome: this.#undecided, wasSent: false };
       if (mayRenew && this.#sourceFailure) {
         outcome.message += ` No new secret could be read: ${this.#sourceFailure}`;
       }
@@ -144,8 +149,8 @@ export class Renewal {
   async #adopt(next, send) {
     if (this.isUncertain || this.#source.isFunction) {
       const { owner } = this.secret;
-      const silence = owner ? await askOwner(next, send) : undefined;
-      if (owner ? next.owner !== owner : !isRefreshed(this.secret, next)) return silence;
+      const undecided = owner ? await askOwner(next, send) : undefined;
+      if (owner ? next.owner !== owner : !isRefreshed(this.secret, next)) return undecided;
     }
     this.secret = next;
     if (this.#caller) this.#caller.secret = next;
@@ -165,7 +170,7 @@ export class Renewal {
     for (let round = 0; !signal?.aborted; round++) {
       const next = await this.#successor(deadline, signal);
       if (next) {
-        await this.#adopt(next, send);
+        this.#undecided = await this.#adopt(next, send);
         if (this.secret === next || this.#source.isFile) return this.secret === next;
       }
       if (now() >= end) break;
@@ -179,7 +184,7 @@ export class Renewal {
    * @param {number} deadline @param {AbortSignal} [signal]
    */
   async #successor(deadline, signal) {
-    this.#sourceFailure = undefined;
+    this.#sourceFailure = this.#undecided = undefined;
     try {
       const next = await this.#source.read(Math.max(deadline - now(), 0), signal);
       return next.header && next.header !== this.secret.header ? next : undefined;

@@ -35,6 +35,9 @@ final class KnownSecret: Sendable, CustomReflectable {
     /// Whether a further request for the owner would tell nothing new.
     var isOwnerAsked: Bool { state.withLock { $0.isOwnerAsked } }
 
+    /// Whether no node has named its owner or refused it, for example because its key is new.
+    var isUndecided: Bool { state.withLock { !$0.isOwnerAsked && $0.refusedAt == nil } }
+
     /// How much longer a successor is worth waiting for. A secret that was never valid has none.
     var rotationTimeLeft: Duration {
         state.withLock { state in

@@ -93,25 +93,32 @@ final class TokenRenewal {
         at node: HTTPClient, like request: ClientRequest, within limit: Duration
     ) async throws(ClientError) -> Bool {
         let refused = secret
+        var isUndecided = false
         var pauses = RetryPauses(
             within: min(limit, refused.rotationTimeLeft), first: .milliseconds(10))
         repeat {
             if refused.owner != nil {
-                try await renewForSameOwner(at: node, like: request)
+                let new = try await renewForSameOwner(at: node, like: request)
+                isUndecided = new?.isUndecided == true
             } else if let new = await successor(), new.isRefresh(of: refused) {
                 secret = new
             }
             if secret !== refused { return true }
         } while await pauses.wait()
+        // The 401 would end the call, although its next secret may soon be accepted.
+        if isUndecided { throw .notProcessed(address: node.origin.authority) }
         return false
     }
 
+    /// Returns the source's new secret, also if it was not taken.
+    @discardableResult
     private func renewForSameOwner(at node: HTTPClient, like request: ClientRequest)
-        async throws(ClientError)
+        async throws(ClientError) -> KnownSecret?
     {
-        guard let owner = secret.owner, let new = await successor() else { return }
+        guard let owner = secret.owner, let new = await successor() else { return nil }
         try await askOwner(of: new, at: node, like: request)
         if new.owner == owner { secret = new }
+        return new
     }
 
     private func successor() async -> KnownSecret? {

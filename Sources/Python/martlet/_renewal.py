@@ -49,6 +49,8 @@ class Renewal:
         self._caller = caller
         #: Why the source had no secret when it was last asked.
         self._source_failure: AccessDenied | None = None
+        #: Why the node has neither accepted nor refused the last successor.
+        self._undecided: Failure | None = None
 
     async def attempt(self, request: Request, seconds: float, send: Send) -> Json | Failure:
         """Makes an attempt at one node with the secret, and after 401 with its successor."""
@@ -57,8 +59,9 @@ class Renewal:
         renewals = 0
         needs_owner = request.idempotency_key or self._source.is_function
         while True:
-            if needs_owner and (silence := await self._prepare(seconds, send)):
-                return silence
+            undecided = await self._prepare(seconds, send) if needs_owner else None
+            if undecided and not undecided.status:
+                return undecided
             outcome = await send(request, self.secret)
             if not isinstance(outcome, Failure) or outcome.status != 401:
                 return outcome
@@ -66,7 +69,8 @@ class Renewal:
                 break
             renewals += 1
         if self._source_failure is None:
-            return outcome
+            # A 401 would end the call, although its next secret may soon be accepted.
+            return self._undecided or outcome
         error = AccessDenied(f"{outcome.error} {self._source_failure}", outcome.error.problem)
         error.__cause__ = self._source_failure.__cause__
         return outcome._replace(error=error)
@@ -81,9 +85,9 @@ class Renewal:
     async def _adopt(self, new: Secret, send: Send) -> Failure | None:
         if self.is_uncertain or self._source.is_function:
             owner = self.secret.owner
-            silence = await _ask_owner(new, send) if owner else None
+            undecided = await _ask_owner(new, send) if owner else None
             if not (new.owner == owner if owner else _is_refreshed(self.secret, new)):
-                return silence
+                return undecided
         self.secret = new
         if self._caller:
             self._caller.secret = new
@@ -98,7 +102,7 @@ class Renewal:
         end = min(self.secret.rotation_end, time.monotonic() + seconds * WAIT_SHARE)
         while True:
             if new := await self._successor(seconds):
-                await self._adopt(new, send)
+                self._undecided = await self._adopt(new, send)
                 if self.secret is new or self._source.path:
                     return self.secret is new
             if not may_wait or time.monotonic() >= end:
@@ -106,7 +110,7 @@ class Renewal:
             await self._runtime.sleep(POLL_SECONDS)
 
     async def _successor(self, seconds: float) -> Secret | None:
-        self._source_failure = None
+        self._source_failure = self._undecided = None
         try:
             new = await self._source.read_again(self._runtime, seconds)
         except AccessDenied as error:
@@ -133,14 +137,15 @@ def _claimed_owner(secret: Secret) -> tuple[object, object] | None:
 
 
 async def _ask_owner(secret: Secret, send: Send) -> Failure | None:
-    """Returns the failure if the node gives no response."""
+    """Returns the failure if the node neither accepts nor refuses the secret."""
     if secret.is_owner_asked:
         return None
     token = await send(Request.get("/v1/token"), secret)
     if isinstance(token, Failure):
         secret.is_owner_asked |= Secret.is_accepted_by(token.status)
+        is_decided = secret.is_owner_asked or token.status == 401
         # The write itself has not been sent.
-        return None if token.status else token._replace(is_uncertain=False)
+        return None if is_decided else token._replace(is_uncertain=False)
     # A rotation keeps the id of a token. Callers that share a token differ in their subject.
     if token.keys() >= {"id", "subject"}:
         secret.owner = (token.get("jwt", {}).get("issuer", token["id"]), token["subject"])

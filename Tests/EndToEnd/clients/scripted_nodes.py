@@ -43,6 +43,8 @@ class Renewal:
 
     secret: str
     step: Step
+    #: So many requests with the new secret get 503, like a JWT whose key is not fetched yet.
+    undecided: int = 0
 
 
 #: `stopped` refuses connections. `cleartext` has an address with https, but no TLS.
@@ -77,7 +79,7 @@ class ScriptedNode(http.server.ThreadingHTTPServer):
         step = self.steps.pop(0) if len(self.steps) > 1 else self.steps[0]
         if not isinstance(step, Renewal):
             return step
-        self.tokens.replace(step.secret)
+        self.tokens.replace(step.secret, step.undecided)
         return step.step
 
 
@@ -99,6 +101,9 @@ class Player(http.server.BaseHTTPRequestHandler):
         if tokens := self.server.tokens:
             if self.headers["Authorization"] != f"Bearer {tokens.valid}":
                 return self.respond(refusal(401, "unauthenticated"))
+            if tokens.undecided:
+                tokens.undecided -= 1
+                return self.respond(refusal(503, "not_ready", "yes"))
             if self.path == "/v1/token":
                 description = json.dumps(tokens.description()).encode()
                 return self.respond(Reply(200, "application/json", description))

@@ -13,8 +13,8 @@ class Tokens:
         self.used: list[str] = []
         self.replace(secret)
 
-    def replace(self, secret: str) -> None:
-        self.valid = secret
+    def replace(self, secret: str, undecided: int = 0) -> None:
+        self.valid, self.undecided = secret, undecided
         draft = self.file.with_suffix(".new")
         draft.write_text(f"{secret}\n")
         draft.replace(self.file)
