@@ -6,7 +6,7 @@
 openapi: 3.0.3
 info:
   title: Martlet
-  version: 0.6.0
+  version: 0.7.0
   description: |
     A key-value service over HTTP and JSON. Keys and values are bytes: a key has 1 to 4096, a value
     0 to 4194304.
@@ -4850,7 +4850,7 @@ components:
         store: { $ref: '#/components/schemas/StoreStatus' }
         checks: { type: array, items: { $ref: '#/components/schemas/HealthCheck' } }
       example:
-        version: 0.6.0
+        version: 0.7.0
         revision: 7b2e9151a0c3
         node_id: 9a43c9f57e6b4baf1d6113bf26114ea5-1
         store_id: '1'
@@ -5810,7 +5810,7 @@ components:
         examples: { type: object, additionalProperties: { type: string } }
       example:
         service: martlet
-        version: 0.6.0
+        version: 0.7.0
         api_version: 1.0.0
         links: { status: /v1/status }
         examples: { read: curl HOST/v1/kv/greeting }

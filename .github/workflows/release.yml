@@ -1,4 +1,4 @@
-# Builds the archive, the Debian packages, the wheel and the container image. A tag such as v0.6.0
+# Builds the archive, the Debian packages, the wheel and the container image. A tag such as v0.7.0
 # attaches them to a draft release; a run by hand only keeps them as artifacts.
 name: release
 

@@ -26,7 +26,7 @@ struct VersionCommand: ParsableCommand {
 /// The version and platform of this build.
 enum Build {
     /// Semantic versioning of the HTTP API, the formats on disk and the command line together.
-    static let version = "0.6.0"
+    static let version = "0.7.0"
 
     /// The commit, or `unknown`.
     static var revision: String { String(cString: martlet_revision()) }

@@ -66,7 +66,7 @@ from ._transaction import AsyncTransaction, Transaction
 from ._values import KEEP, Entry, Page
 from ._watch import AsyncWatch, Change, Commit, Watch
 
-__version__ = "0.6.0"
+__version__ = "0.7.0"
 
 __all__ = [
     "KEEP",

@@ -222,10 +222,10 @@ import Testing
 
     @Test func version() throws {
         let text = try Program("version").run().text
-        #expect(text.hasPrefix("Martlet 0.6.0 (Swift "))
+        #expect(text.hasPrefix("Martlet 0.7.0 (Swift "))
         let json = try Program("version", "--json").run().output
         let object = try #require(JSONSerialization.jsonObject(with: json) as? [String: Any])
-        #expect(object["version"] as? String == "0.6.0")
+        #expect(object["version"] as? String == "0.7.0")
     }
 
     @Test func precedenceIsShownWithOrigins() throws {

@@ -294,7 +294,7 @@ import Testing
             let text = String(decoding: terminal.output, as: UTF8.self)
             #expect(isDone, "\(text)")
             let lines = text.split(separator: "\r\n")
-            let start = try #require(lines.firstIndex { $0.hasPrefix("Martlet 0.6.0 ") })
+            let start = try #require(lines.firstIndex { $0.hasPrefix("Martlet 0.7.0 ") })
             #expect(lines.count - start <= 12)
             #expect(lines[start + 1].contains("/martlet-data    new (created now)"))
             #expect(lines[start + 3].contains("http://127.0.0.1:"))

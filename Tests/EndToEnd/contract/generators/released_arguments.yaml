@@ -54,7 +54,7 @@ keepTxnAlive: [txn_id, pretty, timeout_ms]
 listBackupChanges: [after, stored, pretty]
 listChanges: [key, key_base64, prefix, prefix_base64, start, start_base64, end, end_base64,
   since, keys_only, previous, encoding, wait_seconds, pretty, or_key, or_key_base64,
-  or_prefix, or_prefix_base64]
+  or_prefix, or_prefix_base64, matching]
 listColumns: [prefix, prefix_base64, start, start_base64, end, end_base64, limit,
   at, pretty, timeout_ms]
 listEvents: [store, limit, since, until, event, pretty, level]
@@ -131,4 +131,4 @@ undoChanges: [body, encoding, pretty, timeout_ms, Idempotency-Key]
 undrainStore: [store_id, pretty]
 watchKeys: [key, key_base64, prefix, prefix_base64, start, start_base64, end, end_base64,
   since, keys_only, previous, encoding, initial, Last-Event-ID, or_key, or_key_base64,
-  or_prefix, or_prefix_base64]
+  or_prefix, or_prefix_base64, matching]
