@@ -128,6 +128,7 @@ struct NodeParts {
             cores: services.coreCount, sums: services.sums,
             unsyncedBytesLimit: info.memory.unsyncedBytes)
         settings.placement = beginning.placement
+        if services.coreCount > 1 { settings.sharedLatches = services.latches }
         let tokens = beginning.past.tokens
         let accessHost = AccessHost(core: index, loop: loop, services: services, tokens: tokens)
         let core = Core(

@@ -29,7 +29,13 @@ package enum ShortcutBug: String, CaseIterable, Hashable, Sendable {
     /// The same although a transaction with a range may write one of its keys.
     case keyReadPassesWideWrite
     /// Before a split, a latest read misses a write although a client knows a later version.
-    case latestReadIgnoresPassedWrite
+    case unsplitReadPassesWrite
+    /// The same in a region that has all versioned keys, but is not region 1.
+    case placedReadPassesWrite
+    /// The same on a core that reads region 1 without its replica.
+    case otherCoreReadPassesLatch
+    /// Such a core sees the latches, but not a transaction with a range.
+    case otherCoreReadPassesWideWrite
     /// A version counts as issued because a client has named it.
     case namedVersionIsIssued
     /// The pieces of a page are joined in the order of their arrival.

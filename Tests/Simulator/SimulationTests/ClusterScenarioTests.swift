@@ -76,7 +76,7 @@ import Testing
             ("childForgetsSafePoint", "distributed"),
             ("shortcut.restartJumpsToReserve", "syncs"), ("shortcut.keyReadPassesLatch", "syncs"),
             ("shortcut.keyReadPassesWideWrite", "syncs"),
-            ("shortcut.latestReadIgnoresPassedWrite", "syncs"),
+            ("shortcut.unsplitReadPassesWrite", "syncs"),
             ("shortcut.comparisonPrecedesLock", "syncs"),
             ("asyncLockExpires", "async"), ("minCommitIsNotFromOracle", "async"),
             ("minCommitIsForgotten", "async"), ("readsSkipLocksInMemory", "async"),

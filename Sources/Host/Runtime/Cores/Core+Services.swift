@@ -40,6 +40,7 @@ extension Core {
         var log: LogControl
         var traces: TraceExporter?
         let openBudget: OpenBudget.Sharing
+        let latches = SharedLatches(AtomicFlags.init)
         let sums: NodeBudgets.Addition = {
             let sums = Mutex(NodeBudgets.Kind.allCases.map { _ in 0 })
             return { kind, change in

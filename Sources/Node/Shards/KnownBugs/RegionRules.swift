@@ -90,7 +90,6 @@ struct RegionRules {
     var loadsLocks: Bool { !mutations.has(.locksAreForgotten) }
     var writesWaitForLocks: Bool { !mutations.has(.writesPassLocks) }
     var readsWaitForClaims: Bool { !mutations.has(.readsSkipLocksInMemory) }
-    var latestReadsWaitForWrites: Bool { !mutations.has(.latestReadPassesWrite) }
     var latestReadsWaitForClaims: Bool { !mutations.has(.latestReadPassesPrewrite) }
     var resolvesLocks: Bool { !mutations.has(.locksNeverExpire) }
     var finishesOnFullDisk: Bool { !mutations.has(.finishNeedsSpace) }

@@ -3,6 +3,7 @@ internal import Base
 internal import Commands
 internal import KnownBugs
 internal import Messages
+internal import Replication
 internal import Storage
 internal import Transactions
 
@@ -14,7 +15,8 @@ extension RegionRules {
     var issuedReadsWaitForGrant: Bool { !mutations.has(.issuedReadPassesGrant) }
     var keyReadsWaitForLatches: Bool { !mutations.has(.keyReadPassesLatch) }
     var keyReadsWaitForWideWrites: Bool { !mutations.has(.keyReadPassesWideWrite) }
-    var passedWritesCount: Bool { !mutations.has(.latestReadIgnoresPassedWrite) }
+    var otherCoresSeeLatches: Bool { !mutations.has(.otherCoreReadPassesLatch) }
+    var otherCoresSeeWideWrites: Bool { !mutations.has(.otherCoreReadPassesWideWrite) }
     var takersWaitForVerdicts: Bool { !mutations.has(.takerPassesVerdict) }
     var writersWaitForAllReaders: Bool { !mutations.has(.writerPassesSecondReader) }
     var writersStopLaterReaders: Bool { !mutations.has(.readersStarveWriter) }
@@ -27,6 +29,14 @@ extension RegionRules {
     var groupsNameAllKeys: Bool { !mutations.has(.groupNamesFirstMember) }
     var turnsEndSharedView: Bool { !mutations.has(.sharedViewOutlastsTurn) }
     var writesEndSharedView: Bool { !mutations.has(.sharedViewOutlastsWrite) }
+
+    @inline(__always)
+    func latestReadsWaitForWrites(in range: @autoclosure () -> RegionRange) -> Bool {
+        if mutations.has(.latestReadPassesWrite) { return range().hasAllVersions }
+        if mutations.has(.unsplitReadPassesWrite) { return range().isSplit }
+        guard mutations.has(.placedReadPassesWrite) else { return true }
+        return !range().hasAllVersions || range().descriptor.route.region == .first
+    }
 
     /// Every answer without an entry needs the lease or a read index, also a grant.
     func needsLease(toAnswer outcome: Outcome) -> Bool {

@@ -8,7 +8,7 @@ internal import Transactions
 
 package struct CoreWork: Sendable {
     package var writes = Slab<WriteTask>()
-    var latches = Latches()
+    var latches: Latches
     var groups = WriteGroups()
     var pauses = GroupPauses()
     var buildTurns = BuildTurns()
@@ -21,7 +21,7 @@ package struct CoreWork: Sendable {
     /// thousand nested calls.
     package var runnable: Deque<Runnable> = []
 
-    package init() {}
+    package init(sharing shared: SharedLatches? = nil) { latches = Latches(shownIn: shared) }
 
     mutating func admitAgain(_ waiting: [WriteTask.Handle]) {
         for write in waiting { runnable.append(.admit(write)) }

@@ -191,6 +191,7 @@ package struct Shard {
         while let next = state.work.runnable.popFirst() { run(next, at: now) }
         state.replies.send(into: &state.effects)
         if state.isSplit, isCoordinator { noteStoreState(at: now) }
+        if state.work.latches.areShared { publishLatches() }
         swap(&state.effects, &effects)
     }
 
@@ -352,47 +353,10 @@ package struct Shard {
 
     private mutating func fail(_ error: StorageError, at now: Now) {
         guard state.failure == nil else { return }
+        state.work.latches.publish(areComplete: false)
         (placement.seat, placement.deadline) = (nil, .distantFuture)
         for slot in table.regions.indices {
             withRegion(slot, at: now) { $0.fail(error, at: $1, on: &$2) }
-        }
-    }
-
-    // MARK: Other stores
-
-    mutating func noteUnreachable(_ store: StoreID, at now: Now) {
-        withFirst(at: now) { $0.unreachable(store, at: $1, on: &$2) }
-        if isPlaced, isCoordinator { doubt(store, at: now) }
-        placement.calls.lose(store, at: now.instant)
-        state.lossCount += 1
-        state.losses[store] = state.lossCount
-        rounds.hurry(at: now.instant)
-    }
-
-    /// Expires the requests of a store whose connection broke, because replies would be lost.
-    mutating func losePeer(_ store: StoreID, at now: Now) {
-        for handle in state.requests.handles {
-            guard let request = state.requests[handle], request.requester.store == store else {
-                continue
-            }
-            expire(request.number, from: request.requester, at: now)
-        }
-        noteUnreachable(store, at: now)
-    }
-
-    /// Expires overdue remote requests, because a partitioned store cannot send `expire`.
-    private mutating func expirePeers(at now: Now) {
-        guard state.peerDeadline <= now.instant else { return }
-        state.peerDeadline = .distantFuture
-        for handle in state.requests.handles {
-            guard let request = state.requests[handle], request.requester.store != nil else {
-                continue
-            }
-            if request.deadline <= now.instant {
-                expire(request.number, from: request.requester, at: now)
-            } else {
-                state.peerDeadline = min(state.peerDeadline, request.deadline)
-            }
         }
     }
 }

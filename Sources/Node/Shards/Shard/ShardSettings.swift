@@ -7,6 +7,8 @@ package import Transactions
 
 package struct ShardSettings: Sendable {
     package var cores: Int
+    /// The same for all shards of a store. Without it, only core 0 reads versioned keys.
+    package var sharedLatches: SharedLatches?
     package var unsyncedBytesLimit: Int
     package var waitingReads: CoreShare
     package var entriesScannedInline: Int

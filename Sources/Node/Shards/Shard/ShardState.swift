@@ -19,7 +19,7 @@ struct ShardState {
     var requests = Slab<PendingRequest>()
     /// Finds a request by its requester's number, for `expire`.
     var names: [RequestName: PendingRequest.Handle] = [:]
-    var work = CoreWork()
+    var work: CoreWork
     var reads = Slab<PendingRead>() { didSet { waitingReads.used = reads.count } }
     private(set) var waitingReads: CoreShare
     var shares = ReadShares()
@@ -90,6 +90,7 @@ struct ShardState {
         self.engine = engine
         self.settings = settings
         waitingReads = settings.waitingReads
+        work = CoreWork(sharing: address.core == 0 ? settings.sharedLatches : nil)
         work.commits = settings.commits
     }
 

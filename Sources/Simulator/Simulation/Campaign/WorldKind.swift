@@ -35,6 +35,11 @@ package struct WorldKind: Sendable {
         worlds("--stores 4 --seconds 4 --merges", 12),
         worlds("--stores 6 --seconds 4 --merges --watchers 4", 6),
         worlds("--stores 4 --seconds 4 --merges --backups", 6),
+        // One region has all versioned keys: region 1, its child, or the result of a merge.
+        worlds("--nodes 1 --splits 0 --watchers 2 --open 2", 15),
+        worlds("--stores 4 --seconds 3 --splits 0 --watchers 2", 6),
+        worlds("--stores 4 --seconds 3 --splits 2 --versioned-splits 0 --open 2", 3),
+        worlds("--stores 4 --seconds 4 --splits 1 --versioned-splits 1 --merges", 3),
         worlds("--nodes 1 --watchers 4", 15),
         worlds("--nodes 3 --seconds 4 --watchers 4", 15),
         worlds("--nodes 3 --seconds 4 --watchers 4 --splits 5 --versioned-splits 5", 15),

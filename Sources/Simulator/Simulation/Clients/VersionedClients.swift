@@ -54,8 +54,11 @@ struct VersionedClients {
 
     init(count: Int, generator: SeededGenerator) {
         self.generator = generator
-        clients = Array(repeating: Client(), count: count)
+        clients = Array(repeating: Client(), count: count + 1)
     }
+
+    /// The last client only reads, directly after another one was told a version.
+    var follower: Int { clients.count - 1 }
 
     /// Takes over what the world knows of an earlier cluster.
     mutating func inherit(_ options: WorldOptions) {
@@ -87,6 +90,14 @@ struct VersionedClients {
         calls.append(VersionedCall(request, from: instant))
         if given == nil, scan != nil { calls[calls.count - 1].cursorOwner = client }
         return (request, given == nil ? scan?.cursor : nil)
+    }
+
+    /// A latest read for the `follower`; nil if it is busy, or no write is in progress.
+    mutating func drawReadOfWrittenKey() -> VersionedRequest? {
+        guard clients[follower].exchange == nil, clients[follower].given == nil else { return nil }
+        let open = clients.filter { $0.exchange != nil }.map { calls[$0.call].request }
+        let keys = open.filter(\.isWrite).flatMap(\.writtenKeys)
+        return keys.isEmpty ? nil : VersionedRequest(then: [.get(pick(keys))])
     }
 
     private mutating func pick<T>(_ items: [T]) -> T {

@@ -77,6 +77,7 @@ extension World {
 
     func answered(_ exchange: ExchangeID, _ response: Response, _ node: SimNode) {
         if let steady { return steady.receive(response, to: exchange) }
+        noteTold(ToldVersions.highest(in: response))
         guard exchange.slot < IndexClients.firstSlot else {
             return indexClientAnswered(exchange, response)
         }

@@ -14,7 +14,8 @@ extension World {
     func versionedActs(_ client: Int) {
         guard versioned.clients[client].exchange == nil else { return }
         let given = versioned.clients[client].given
-        guard given != nil || events.now < endsAt && options.script == nil else { return }
+        let draws = events.now < endsAt && options.script == nil && client != versioned.follower
+        guard given != nil || draws else { return }
         let node = nodes[given?.node ?? Int(versioned.generator.next() % UInt64(nodes.count))]
         guard node.isListening else {
             events.schedule(.versionedActs(client), after: 5_000_000)
@@ -27,9 +28,23 @@ extension World {
         versioned.clients[client].stream += 2
         versioned.clients[client].exchange = exchange
         versioned.clients[client].node = node.id
+        // The follower of told versions uses all cores in turn.
+        let core = client == versioned.follower ? Int(exchange.stream / 2) : client
         post(
             .gateway(.request(exchange, request.http(cursor: cursor))),
-            to: node.place(client % node.cores.count), from: 3_000 + client, delay: 50_000)
+            to: node.place(core % node.cores.count), from: 3_000 + client, delay: 50_000)
+    }
+
+    /// Records the version in a response to any client. If it is new, another client reads a key
+    /// that is being written. Random clients rarely do that before the write is applied.
+    func noteTold(_ version: UInt64) {
+        guard told.note(version, at: events.now), options.script == nil, events.now < endsAt,
+            let read = versioned.drawReadOfWrittenKey()
+        else { return }
+        let node = versioned.generator.pick(nodes)
+        guard node.isListening else { return }
+        versioned.clients[versioned.follower].given = (read, node.id)
+        events.schedule(.versionedActs(versioned.follower), after: 1)
     }
 
     func versionedAnswered(_ exchange: ExchangeID, _ response: Response) {
@@ -110,7 +125,7 @@ extension World {
 
     func checkVersions() -> [Violation] {
         let calls = versioned.calls + open.clients.flatMap(\.session.calls)
-        let found = VersionedHistory(calls: calls, changes: versions.changes)
+        let found = VersionedHistory(calls: calls, changes: versions.changes, told: told)
             .violations(historyKept: shape.historyKept * 2)
         // A backup of the same cluster brings values back, which looks like a repeated request.
         let repeatsValues = backups.restores.contains { !$0.isOfOtherCluster }

@@ -67,7 +67,7 @@ extension World {
             // A cluster keeps its outcomes for one pause after a leap of most clocks. It cannot
             // tell a second leap from the end of that pause.
             let leaptCount = nodes.count(where: \.clock.hasLeapt)
-            if leaptCount > options.nodes / 2, !versioned.clients.isEmpty {
+            if leaptCount > options.nodes / 2, versioned.follower > 0 {
                 jump = min(jump, SimClock.leapMilliseconds)
             }
             node.clock.jump(byMilliseconds: jump, at: events.now)

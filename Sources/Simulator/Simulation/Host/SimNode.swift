@@ -154,6 +154,8 @@ final class SimNode {
             if let meter { MeteredEngine(disk.engine, meter: meter) } else { disk.engine }
         cores = []
         let sums = SimSums()
+        var settings = settings
+        if count > 1 { settings.sharedLatches = SharedLatches(SimFlags.init) }
         for index in 0..<count {
             var gateway = Gateway(
                 address: UnitAddress(core: index, unit: .gateway), cores: count, info: info,

@@ -43,6 +43,7 @@ extension World {
     func readsStream(_ exchange: ExchangeID, _ node: SimNode) {
         guard let step = streams.finishRead(of: exchange) else { return }
         let document = streams.document(of: exchange)
+        if steady == nil { noteTold(ToldVersions.highest(in: step)) }
         switch step {
         case .begin, .part:
             post(.writable(exchange), of: exchange, to: node)

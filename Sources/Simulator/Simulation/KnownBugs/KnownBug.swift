@@ -118,7 +118,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     /// Whether a world that shows the bug takes many times as long as others.
     package var hasSlowWorlds: Bool {
         isOfPlacement || isOfWatches || isOfBackups || isOfTokens || isOfReplicaReads || isOfOpen
-            || isOfIndexes || isOfSignIn
+            || isOfIndexes || isOfSignIn || isOfToldVersions
     }
 
     /// The scenario files that may find the bug.
@@ -163,6 +163,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     package func options(seed: UInt64) -> WorldOptions {
         guard !isOfIndexes else { return optionsOfIndexes(seed: seed) }
         guard !isOfMerges else { return optionsOfMerges(seed: seed) }
+        guard !isOfToldVersions else { return optionsOfToldVersions(seed: seed) }
         guard !isOfWatches, !isOfBackups, !isOfReplicaReads, !isOfOpen else {
             return optionsOfServices(seed: seed)
         }

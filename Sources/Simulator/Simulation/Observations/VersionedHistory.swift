@@ -102,6 +102,11 @@ package struct VersionedRequest: Hashable, Sendable {
         return (keys + (readSet?.keys ?? []), ranges + (readSet?.ranges ?? []))
     }
 
+    /// The single keys that it may write.
+    var writtenKeys: [Key] {
+        VersionedRequest(then: (then + otherwise).filter(\.isWrite)).footprint.keys
+    }
+
     /// A read of the newest version of one key, whose answer names no version of its own.
     var isPointRead: Bool {
         guard comparisons.isEmpty, otherwise.isEmpty, version == nil, option == nil, then.count == 1
@@ -244,17 +249,23 @@ package struct VersionedHistory: Sendable {
     package var calls: [VersionedCall]
     /// The changes of all regions, in the order in which they were first applied.
     package var changes: [VersionedChange]
+    /// The versions in the responses to all clients, also to those that have no calls here.
+    package var told: ToldVersions
 
-    package init(calls: [VersionedCall] = [], changes: [VersionedChange] = []) {
+    package init(
+        calls: [VersionedCall] = [], changes: [VersionedChange] = [],
+        told: ToldVersions = ToldVersions()
+    ) {
         self.calls = calls
         self.changes = changes
+        self.told = told
     }
 
     /// - Parameter historyKept: how long a version remains readable after its last use.
     package func violations(historyKept: Duration) -> [Violation] {
         let replay = VersionReplay(changes)
         let once = ExactlyOnce(calls)
-        let merged = VersionedHistory(calls: once.merged, changes: changes)
+        let merged = VersionedHistory(calls: once.merged, changes: changes, told: told)
         var found = AtomicCommit(changes: changes).violations() + once.violations(replay)
         found += ReadsAtVersion(calls: merged.calls, replay: replay).violations()
         found += ReplicaReads(history: merged, replay: replay).violations()

@@ -51,6 +51,7 @@ extension World {
         }
         record("lost writes: \(writes.count)")
         versioned.forgetCalls()
+        told = ToldVersions()
         watchers.forget(writes)
     }
 }

@@ -69,6 +69,7 @@ package final class World {
     var members = MemberObserver()
     var time: TimeObserver
     var versions = VersionObserver()
+    var told = ToldVersions()
     var locks: LockObserver
     var sections = SectionChanges()
     var tolerance: ToleratedFailures

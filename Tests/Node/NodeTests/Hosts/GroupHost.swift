@@ -33,6 +33,8 @@ final class GroupMember {
     /// Its disk takes its time: nothing is applied, or no sync of the log ends.
     var holdsApplies = false
     var holdsLog = false
+    /// Its loop takes no turn and has no timer, while its inbox fills.
+    var isPaused = false
 
     private static let group = GroupID(1)
 
@@ -102,6 +104,7 @@ final class GroupMember {
     /// One turn of its loop, then its log's sync and what is to be applied. False if nothing was
     /// done.
     func turn(at now: Now) throws -> Bool {
+        guard !isPaused else { return false }
         let isIdle = inbox.isEmpty
         let events = inbox
         inbox = []
@@ -256,9 +259,10 @@ struct GroupHost {
     mutating func pass(_ duration: Duration) throws {
         let end = now.instant + duration
         try settle()
-        while let next = members.compactMap({ $0.shard.nextDeadline }).min(), next <= end {
+        let running = members.filter { !$0.isPaused }
+        while let next = running.compactMap({ $0.shard.nextDeadline }).min(), next <= end {
             now.instant = max(now.instant, next)
-            for member in members {
+            for member in running {
                 if let due = member.shard.nextDeadline, due <= now.instant {
                     member.inbox.append(.shard(.deadlineReached))
                 }

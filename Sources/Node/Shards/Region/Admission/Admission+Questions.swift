@@ -27,6 +27,9 @@ extension Admission {
             || rules.latestReadsWaitForClaims && locks.hasAsyncClaim(on: key)
     }
 
+    /// Whether the latches alone answer `isBeingWritten`.
+    var hasOnlyLatchedWrites: Bool { !gate.hasWide && locks.isEmpty }
+
     /// Whether the state of all these keys is the same before and after the unapplied entries.
     func areSettled(_ keys: [Key], on work: borrowing CoreWork) -> Bool {
         for key in keys where isBeingWritten(key, on: work) {

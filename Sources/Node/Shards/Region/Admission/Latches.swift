@@ -27,6 +27,8 @@ struct Latches: Sendable {
         var holderCount = 0
         /// The access of all holders.
         var access = Access.update
+        /// What the `SharedLatches` show.
+        var isShownAsWritten = false
         var waiting: Deque<(waiter: Waiter, access: Access)> = []
         /// How many entries of `waiting` were withdrawn.
         var withdrawnCount = 0
@@ -45,6 +47,9 @@ struct Latches: Sendable {
     private var slots: [Slot]
     /// Withdrawn waiters that are still queued. Removing each at once would take quadratic time.
     private var withdrawn: Set<Waiter> = []
+    /// Set on core 0 of several.
+    private let shared: SharedLatches?
+    private var areShownAsComplete = false
 
     /// Whether no latch is held or waited for.
     var areFree: Bool {
@@ -53,13 +58,17 @@ struct Latches: Sendable {
 
     /// Keys that share one wait for each other without need: with a thousand writes in progress,
     /// one in five meets another. A power of two, so that a mask picks the slot.
-    private static let slotCount = 4_096
+    static let slotCount = 4_096
 
     /// Above this size, a hash of whole words is faster than one of single bytes.
     private static let shortKeyBytes = 64
 
-    init() { slots = Array(repeating: Slot(), count: Self.slotCount) }
+    init(shownIn shared: SharedLatches? = nil) {
+        self.shared = shared
+        slots = Array(repeating: Slot(), count: Self.slotCount)
+    }
 
+    var areShared: Bool { shared != nil }
     func isHeld(_ slot: Int) -> Bool { slots[slot].holderCount > 0 }
     func isWritten(_ slot: Int) -> Bool { !slots[slot].admits(.read) }
     func admitsReader(_ slot: Int) -> Bool { !isWritten(slot) && slots[slot].waiting.isEmpty }
@@ -88,6 +97,7 @@ struct Latches: Sendable {
             return false
         }
         slots[slot].take(access)
+        publish(slot)
         return true
     }
 
@@ -104,6 +114,7 @@ struct Latches: Sendable {
     /// Adds a member of a group to a latch that admits it, or that belongs to the group.
     mutating func join(_ slot: Int, _ access: Access, as waiter: Waiter) {
         slots[slot].take(access)
+        publish(slot)
         guard firstWaiter(at: slot) == waiter else { return }
         slots[slot].waiting.removeFirst()
         // This only drops the withdrawn waiters that follow.
@@ -144,6 +155,7 @@ struct Latches: Sendable {
     var queuedCount: Int { slots.reduce(0) { $0 + $1.waiting.count } }
 
     private mutating func admit(_ slot: Int, _ admitted: inout [Waiter]) {
+        defer { publish(slot) }
         while let next = slots[slot].waiting.first {
             if !withdrawn.isEmpty, withdrawn.remove(next.waiter) != nil {
                 slots[slot].withdrawnCount -= 1
@@ -155,5 +167,21 @@ struct Latches: Sendable {
             slots[slot].take(next.access)
             admitted.append(next.waiter)
         }
+    }
+
+    // MARK: Other cores
+
+    /// Only changes are stored, because each store takes a cache line from the cores that read it.
+    @inline(__always)
+    private mutating func publish(_ slot: Int) {
+        guard let shared, slots[slot].isShownAsWritten != isWritten(slot) else { return }
+        slots[slot].isShownAsWritten.toggle()
+        shared.publish(slot, isWritten: slots[slot].isShownAsWritten)
+    }
+
+    mutating func publish(areComplete: Bool) {
+        guard areComplete != areShownAsComplete else { return }
+        areShownAsComplete = areComplete
+        shared?.publish(areComplete: areComplete)
     }
 }

@@ -94,6 +94,7 @@ struct TransactionGate: Sendable {
     init(rules: RegionRules) { self.rules = rules }
 
     var isEmpty: Bool { entries.isEmpty }
+    var hasWide: Bool { !wide.isEmpty }
 
     func hasRoom(forWide write: WriteTask.Handle, among writes: Slab<WriteTask>) -> Bool {
         let excess = wide.count - Limits.wideTransactions

@@ -72,7 +72,6 @@ extension Region {
                 refuseReads(handle, .versionExpired(oldest: safePoint.rawValue), on: &shard)
                 continue
             }
-            proposals.passWrites()
             news.indexedFrom = indexedFrom
             if !news.pauses.bounds.isEmpty { news.safePoint = safePoint }
             complete(CommandPlace(request: handle, index: 0), .feed(.news(news)), on: &shard)

@@ -3,7 +3,8 @@
 ///
 /// - It serves while it has a `Leadership`, and answers reads alone until its lease ends.
 /// - The shards of other cores read region 1 directly only while the group has one voter, so they
-///   need no lease. Each change of that permission has a number, which they acknowledge.
+///   need no lease. Each change of that permission has a number, which they acknowledge. They see
+///   the keys that are being written in the `SharedLatches`.
 /// - After its start it requests a read index, and has caught up when that is applied. `/readyz`
 ///   waits for that, so that a rolling restart never stops a second store while the first is
 ///   behind. This is never reset: a store that falls behind later forwards to the leader.

@@ -45,8 +45,6 @@ package struct Proposals: Sendable {
     package private(set) var waitEnd: Instant?
     private var hasWaitedEnough = false
     private var lastProposedWrites: UInt64 = 0
-    /// The last entry with writes that a client's version has passed; 0 once that is applied.
-    private var passedEntry: UInt64 = 0
     package private(set) var bytesInFlight = 0
     /// How many entries this replica has proposed since it started, whatever became of them.
     package private(set) var lastEntry: UInt64 = 0
@@ -85,12 +83,6 @@ package struct Proposals: Sendable {
 
     /// The last entry, or the next one, that has more than records of the region itself.
     package var lastEntryWithWrites: UInt64 { writes.isEmpty ? lastProposedWrites : nextEntry }
-
-    /// Whether a client may know a later version than that of a write which is not applied.
-    var hasPassedWrites: Bool { passedEntry > 0 }
-
-    /// A client learns a version without waiting for the entries so far.
-    mutating func passWrites() { if hasUnappliedWrites { passedEntry = lastEntryWithWrites } }
 
     @inline(__always)
     package mutating func add<Value>(_ change: (inout WriteBatch) -> Value) -> Value {
@@ -165,7 +157,6 @@ package struct Proposals: Sendable {
         guard let entry = inFlight.remove(Slab.Handle(number: id.number)) else { return nil }
         bytesInFlight -= entry.byteCount
         writesInFlight -= entry.writes.count
-        if index > 0, entry.number >= passedEntry { passedEntry = 0 }
         while let first = commits.first, first.through < index { commits.removeFirst() }
         let committedAt = index > 0 ? commits.first?.at : nil
         if inFlight.isEmpty { commits.removeAll(keepingCapacity: true) }

@@ -4,6 +4,7 @@ internal import Commands
 internal import Messages
 internal import Raft
 internal import Replication
+internal import Transactions
 
 extension Region {
     mutating func beginWithoutLease(
@@ -49,8 +50,13 @@ extension Region {
         _ waiting: IndexedRead, at now: Now, on shard: inout ShardState
     ) {
         guard let rule = waiting.request.rule else {
+            let request = waiting.request
+            guard request.needsTimestamp || !mayMissWrite(request.commands[0], on: &shard) else {
+                let place = CommandPlace(request: waiting.handle, index: 0)
+                return complete(place, .commitStep(.blocked), on: &shard)
+            }
             shard.counters.indexReads += 1
-            return read(waiting.request, waiting.handle, isCold: false, at: now, on: &shard)
+            return read(request, waiting.handle, isCold: false, at: now, on: &shard)
         }
         replica?.wasCurrent(at: waiting.cameAt)
         readIndexed(waiting, by: rule, at: now, on: &shard)

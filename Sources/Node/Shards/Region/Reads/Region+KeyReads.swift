@@ -20,7 +20,6 @@ extension Region {
             else { return last }
             room -= count
         }
-        proposals.passWrites()
         return 0
     }
 }

@@ -46,7 +46,7 @@ extension Region {
     mutating func readAtOnce(
         _ command: Command, at now: Now, on shard: inout ShardState
     ) -> ShardRead? {
-        guard hasLease(at: now.instant), !isBeingWritten(command, on: &shard) else { return nil }
+        guard hasLease(at: now.instant), !mayMissWrite(command, on: &shard) else { return nil }
         // As an argument, this mutating call would make the next one copy the region.
         let shown = groupTime(now)
         let time = firstTime(at: shown)
@@ -72,20 +72,22 @@ extension Region {
             begin(request, by: rule, from: requester, at: now, on: &shard)
             return
         }
+        let needsTimestamp = request.needsTimestamp
         if case .feed = request.commands[0] {
             if awaitsGrant(request, from: requester, on: &shard) { return }
-        } else if request.needsTimestamp {
+        } else if needsTimestamp {
             if waitsForVersion(request, from: requester, at: now, on: &shard) { return }
-        } else if isBeingWritten(request.commands[0], on: &shard) {
-            return reply(request.number, [.commitStep(.blocked)], to: requester, on: &shard)
         }
         guard certainlyLeads(for: request, at: now) else {
             beginWithoutLease(request, from: requester, at: now, on: &shard)
             return
         }
-        guard hasReplica || !request.needsTimestamp else {
-            shard.passOn(.request(request), from: requester)
-            return
+        let mayMiss = !needsTimestamp && mayMissWrite(request.commands[0], on: &shard)
+        guard hasReplica || !needsTimestamp && !mayMiss else {
+            return shard.passOn(.request(request), from: requester)
+        }
+        guard !mayMiss else {
+            return reply(request.number, [.commitStep(.blocked)], to: requester, on: &shard)
         }
         shard.counters.leaseReads += 1
         if request.commands[0].kind != .feed { reads.hasUsedLease = true }
@@ -118,24 +120,6 @@ extension Region {
     /// Timestamps are issued, and reads are answered, while this replica certainly leads.
     func certainlyLeads(for request: RegionRequest, at now: Now) -> Bool {
         hasLease(at: now.instant) || !rules.needsLease(request) && hasLeadership
-    }
-
-    /// Whether a latest read has to become a read at a version, because a write of its key may have
-    /// a timestamp already. History that this prevents: (1) a put of `a` gets 10 and is not
-    /// applied, (2) another region acknowledges `b` at 12, (3) that client reads the old `a`,
-    /// although the state at 11 has the new `a` with the old `b`. With all versions in this
-    /// region, only a reply that has passed the put can tell 12.
-    // Hot path: every read of one key, as far as the first condition. `inout` avoids a copy.
-    private mutating func isBeingWritten(_ command: Command, on shard: inout ShardState) -> Bool {
-        guard case .transaction(let read) = command,
-            range.sharesVersionedKeys || proposals.hasPassedWrites && rules.passedWritesCount,
-            let key = read.pointRead, rules.latestReadsWaitForWrites
-        else { return false }
-        // A failed store has released the keys of writes that may still commit.
-        if shard.failure != nil { return true }
-        // Until its leadership begins, the clock may be behind versions from the last reserve.
-        if isOracle, status.isLeader, !hasLeadership { return true }
-        return admission.isBeingWritten(key, on: shard.work)
     }
 
     /// Runs the reads of a request. The caller has checked that the local data is fresh enough.

@@ -311,7 +311,6 @@ extension Region {
         if recordBound(for: version) {
             joinNext(write, outcome, at: now, on: &shard)
         } else {
-            proposals.passWrites()
             answerUnchanged(write, outcome, at: now, on: &shard)
         }
     }

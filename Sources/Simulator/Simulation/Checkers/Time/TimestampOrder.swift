@@ -3,7 +3,8 @@
 /// each region. The parts of a two-phase commit may follow entries with higher versions.
 ///
 /// A read of the newest version of one key gets no timestamp. It must fit at some version that is
-/// not lower than what was told before, and later requests must not get a lower one.
+/// not lower than what any client was told before (`ToldVersions`), and later requests must not
+/// get a lower one.
 internal import Base
 
 package struct TimestampOrder {
@@ -60,13 +61,11 @@ package struct TimestampOrder {
 
     private func inTime() -> [Violation] {
         var found: [Violation] = []
-        // The highest version returned up to each instant, in the order of the responses.
-        var told: [(at: Instant, version: UInt64)] = []
+        var implied = ToldVersions()
         for call in history.calls.sorted(by: { $0.answeredAt < $1.answeredAt }) {
             guard case .done(let answered, _, let results)? = call.reply else { continue }
-            var end = told.count
-            while end > 0, told[end - 1].at >= call.askedAt { end -= 1 }
-            let before = end == 0 ? 0 : told[end - 1].version
+            let before = max(
+                implied.highest(before: call.askedAt), history.told.highest(before: call.askedAt))
             var version = answered
             if call.request.isPointRead {
                 guard let fitting = self.version(of: results, call.request, from: before) else {
@@ -83,7 +82,7 @@ package struct TimestampOrder {
                         "\(call.request.shown) got version \(answered), and \(before) was told "
                             + "before it was sent"))
             }
-            told.append((call.answeredAt, max(version, told.last?.version ?? 0)))
+            implied.note(version, at: call.answeredAt)
         }
         return found
     }

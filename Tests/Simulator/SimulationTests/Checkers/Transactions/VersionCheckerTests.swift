@@ -1,5 +1,6 @@
 // Each checker of versions and transactions on a bad history, written by hand, and on the good one
 // beside it.
+import API
 import Base
 import Simulation
 import Testing
@@ -167,6 +168,35 @@ private func entry(_ key: Key, _ value: String, _ milliseconds: UInt64) -> Versi
         let get = VersionedRequest(then: [.get(a)])
         sample.submit(get, from: 40, done(0, .entry(entry(a, "\(seen)", seen))))
         #expect(sample.checkers == (isGood ? [] : [.timestamps]))
+    }
+
+    /// The version may have gone to a watch or to any other client, before the put is answered.
+    @Test(arguments: [(30, 2, false), (30, 1, true), (40, 2, true)] as [(UInt64, UInt64, Bool)])
+    func aToldVersionCountsForLaterReads(toldAt: UInt64, told: UInt64, isGood: Bool) {
+        var sample = SampleHistory()
+        sample.commits(1, [a: "1"])
+        sample.commits(2, [a: "2"])
+        sample.history.told.note(version(told), at: at(toldAt))
+        sample.submit(
+            VersionedRequest(then: [.get(a)]), from: 40, done(0, .entry(entry(a, "1", 1))))
+        #expect(sample.checkers == (isGood ? [] : [.timestamps]))
+    }
+
+    @Test(arguments: [
+        #"{"entries":[{"key":"a","version":"7"}],"version":"12"}"#,
+        #"{"code":"condition_failed","detail":"It is not 99.","actual_version":"12"}"#,
+        "event: progress\nid: 12\ndata: {\"version\":\"12\"}\n\n",
+    ])
+    func aVersionIsFoundInAnyText(_ text: String) {
+        #expect(ToldVersions.highest(in: .part(bytes(text))) == 12)
+    }
+
+    @Test(
+        arguments: [(.entityTag, #""12""#), (.readVersion, "12")] as [(ResponseHeaderName, String)])
+    func aVersionIsFoundInAField(_ name: ResponseHeaderName, _ value: String) {
+        var response = Response(status: 304, contentType: nil)
+        response.set(name, value)
+        #expect(ToldVersions.highest(in: response) == 12)
     }
 
     /// Of the versions 10, 20 and 30, the safe point 25 needs the last two.
