@@ -36,6 +36,9 @@ jobs:
     timeout-minutes: 180
     env:
       MARTLET_PATIENCE: 3
+      # Two event loops hide some faults between loops, so the nightly run uses four.
+      MARTLET_TEST_CORES: >-
+        ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 2 || 4 }}
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends git make iproute2
       - uses: actions/checkout@v5

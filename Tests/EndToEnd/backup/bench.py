@@ -17,7 +17,7 @@ from types import SimpleNamespace
 
 import results
 from backups import encoded, put
-from harness import Client, Cluster, free_port, require, until
+from harness import SMALL, Client, Cluster, free_port, require, until
 from results import ROWS
 
 VALUE = b"v" * 100
@@ -36,7 +36,7 @@ def load(count, size, write):
 
 @contextlib.contextmanager
 def martlet(folder, backup=None):
-    with Cluster(3, replicas=3, folder=folder) as cluster:
+    with Cluster(3, replicas=3, options=[*SMALL, "--cores", "1"], folder=folder) as cluster:
         if backup:
             cluster.command("restore", backup)
         yield cluster

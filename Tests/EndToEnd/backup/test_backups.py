@@ -100,7 +100,7 @@ def test_curl_restores_more_than_a_body_may_have(new_node, tmp_path, version):
 
 
 def test_one_prefix_is_restored_into_a_running_cluster(new_cluster):
-    cluster = new_cluster(1, "--cores", "2")
+    cluster = new_cluster(1)
     node = cluster.nodes[0]
     fill(node)
     saved = run([node], "backup").stdout
@@ -122,7 +122,7 @@ def test_one_prefix_is_restored_into_a_running_cluster(new_cluster):
 
 
 def test_an_interrupted_restore_stays_closed_and_continues(new_node, new_cluster):
-    source, cluster = new_node(), new_cluster(1, "--cores", "2")
+    source, cluster = new_node(), new_cluster(1)
     goal = cluster.nodes[0]
     fill(source)
     saved = backup(source, prefix="a/")

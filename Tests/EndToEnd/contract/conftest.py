@@ -14,8 +14,7 @@ def recorded(start):
 
     @contextlib.contextmanager
     def record(*options, every_operation=False):
-        # Two cores, so that what passes between them is tested.
-        node = start("--cores", "2", *options)
+        node = start(*options)
         exchanges = node.folder / "exchanges.ndjson"
         command = script("tap.py", node.port, exchanges)
         with subprocess.Popen(command, stdout=subprocess.PIPE) as tap:

@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 import flatness
 import workloads
-from harness import MIB, Cluster, Failure, require, until
+from harness import CORES, MIB, Cluster, Failure, require, until
 
 # An expired raw value may stay on disk for ten minutes, which have to fit into the warm-up.
 MINUTES_JUDGED = 60
@@ -209,7 +209,7 @@ def main():
         (hot_key, 4, 0.15),
     ]
     # A small cache is full before the warm-up ends.
-    options = ["--cache-size", "16MiB"]
+    options = [*CORES, "--cache-size", "16MiB"]
     with Cluster(3, options=options) as cluster:
         cluster.divide(workloads.RAW_SPLITS, workloads.KV_SPLITS)
         nodes = cluster.nodes

@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from random import Random
 
 import limit_cases
-from harness import WAIT_SECONDS, Cluster, Failure, patience, require, until
+from harness import CORES, WAIT_SECONDS, Cluster, Failure, patience, require, until
 from harness.busy import require_short_turns
 
 # Several election timeouts: the other stores would long have given this one up.
@@ -183,7 +183,7 @@ def run(seed, names, is_strict=True):
     """Unless it is strict, a run allows long turns and elections, and waits for their end."""
     cases = [case for case in limit_cases.CASES if not names or case.__name__ in names]
     Random(seed).shuffle(cases)
-    options = ["--cores", str(1 + seed % 2), "--cache-size", "256MiB"]
+    options = [*CORES, "--cache-size", "256MiB"]
     with Cluster(3, options=options) as cluster:
         cluster.divide(limit_cases.SPLITS, limit_cases.SPLITS)
         nodes = cluster.nodes

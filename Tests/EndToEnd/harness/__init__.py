@@ -9,7 +9,7 @@ MARTLET_PROGRAM names the program, and MARTLET_PATIENCE multiplies every wait an
 
 from .client import Client, Response, encode, send, target
 from .cluster import Cluster
-from .node import SMALL, Node
+from .node import CORES, LOOPS, SMALL, Node
 from .ports import free_port, refusing_address
 from .programs import Programs
 from .regions import is_system, voters
@@ -31,8 +31,8 @@ from .settings import (
 from .waiting import until
 
 __all__ = [
-    "MIB", "PROGRAM", "ROOT", "SEED", "SMALL", "WAIT_SECONDS", "Client", "Cluster", "Failure",
-    "Node", "Programs", "Response", "clean_environment", "encode", "environment", "free_port",
-    "guarantee", "is_system", "patience", "refusing_address", "require", "require_program", "send",
-    "target", "until", "verdict", "voters",
+    "CORES", "LOOPS", "MIB", "PROGRAM", "ROOT", "SEED", "SMALL", "WAIT_SECONDS", "Client",
+    "Cluster", "Failure", "Node", "Programs", "Response", "clean_environment", "encode",
+    "environment", "free_port", "guarantee", "is_system", "patience", "refusing_address", "require",
+    "require_program", "send", "target", "until", "verdict", "voters",
 ]  # fmt: skip

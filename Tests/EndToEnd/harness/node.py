@@ -16,10 +16,12 @@ from .ports import free_port
 from .settings import PROGRAM, WAIT_SECONDS, Failure, clean_environment, require, require_program
 from .waiting import until
 
+# The event loops of a node, unless its test is about their number. An ordinary server has several,
+# but the default on a machine with two cores is one.
+LOOPS = int(os.environ.get("MARTLET_TEST_CORES") or 2)
+CORES = ("--cores", str(LOOPS))
 # The options of a node that shares its machine with many others. Later options override them.
-SMALL = ("--cores", "1", "--cache-size", "64MiB")
-# It overrides the options of every node; `make test-many-cores` sets it.
-CORES = os.environ.get("MARTLET_TEST_CORES")
+SMALL = (*CORES, "--cache-size", "64MiB")
 # Enough of a log for the report of a crash.
 TAIL_BYTES = 16 << 10
 
@@ -31,6 +33,9 @@ class Node:
     launched = []
     # Whether a tool slows the program, so that its CPU times mean nothing.
     is_slowed = False
+
+    # The event loops, unless its options name them.
+    cores = CORES
 
     def __init__(self, folder, *options, program=PROGRAM, port=None):
         self.folder = Path(folder)
@@ -75,7 +80,7 @@ class Node:
 
     def command(self):
         address = f"127.0.0.1:{self.port}"
-        options = [*self.options, *(["--cores", CORES] if CORES else [])]
+        options = self.options if "--cores" in self.options else [*self.cores, *self.options]
         return [self.program, "serve", "--data-dir", self.data, "--listen", address, *options]
 
     def launch(self):

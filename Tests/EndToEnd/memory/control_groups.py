@@ -46,6 +46,8 @@ def limited(mebibytes):
 class LimitedNode(Node):
     """A node with the default settings for its memory."""
 
+    cores = ()
+
     def __init__(self, folder, words, *options):
         super().__init__(folder, *options)
         self.words = words

@@ -8,7 +8,7 @@ import tarfile
 import time
 
 import pytest
-from harness import SMALL, WAIT_SECONDS, send, target, until
+from harness import LOOPS, SMALL, WAIT_SECONDS, send, target, until
 
 LOG = "/v1/debug/log"
 
@@ -98,7 +98,7 @@ def test_a_bundle_has_every_part_and_nothing_that_was_planted(new_cluster, tmp_p
     assert list(files) == ["store-1.json", "store-2.json"]
     for store, report in zip("12", files.values(), strict=True):
         assert (report["store_id"], report["missing_parts"]) == (store, [])
-        assert "martlet_build_info" in report["metrics"] and report["settings"]["cores"] == 1
+        assert "martlet_build_info" in report["metrics"] and report["settings"]["cores"] == LOOPS
         assert len(report["stores"]["stores"]) == 2 and report["regions"]["regions"]
     own = files["store-1.json"]
     assert own["health"]["health"] == node.get("/v1/stores")["health"]

@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 import yaml
-from harness import ROOT, Client, Programs, free_port, send
+from harness import LOOPS, ROOT, Client, Programs, free_port, send
 from harness.pages import blocks, first_block
 
 ADDRESS = "http://127.0.0.1:7171"
@@ -16,7 +16,7 @@ ADDRESS = "http://127.0.0.1:7171"
 def shell(tmp_path):
     """Its `url` has no node yet."""
     with contextlib.closing(Programs(tmp_path, f"http://127.0.0.1:{free_port()}")) as programs:
-        programs.variables = {"MARTLET_CORES": "1", "MARTLET_CACHE_SIZE": "64MiB"}
+        programs.variables = {"MARTLET_CORES": str(LOOPS), "MARTLET_CACHE_SIZE": "64MiB"}
         yield programs
 
 

@@ -8,11 +8,12 @@ import struct
 from pathlib import Path
 
 import pytest
-from harness import MIB, WAIT_SECONDS, until
+from harness import LOOPS, MIB, WAIT_SECONDS, until
 
 CLIENTS = 1000
 KEYS = 24
-PEAK_BYTES = 1024 * MIB
+# The least memory that the manual gives for a node with so many event loops.
+PEAK_BYTES = (256 + 256 * LOOPS) * MIB
 
 
 @pytest.fixture

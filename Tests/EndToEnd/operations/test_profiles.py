@@ -98,7 +98,7 @@ def test_pprof_opens_it_without_the_program(start, tmp_path):
 
 @pytest.mark.long
 def test_a_hundred_profiles_fail_no_request(new_cluster):
-    node = new_cluster(3, options=[*SMALL, "--cores", "2"])[0]
+    node = new_cluster(3)[0]
     with busy(node):
         for _ in range(100):
             take(node)

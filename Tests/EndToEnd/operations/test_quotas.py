@@ -5,7 +5,7 @@ import os
 
 import pytest
 from admin import Admin, right, send
-from harness import patience, until
+from harness import CORES, patience, until
 
 PATHS = {"kv": "/v1", "raw": "/v1/raw"}
 
@@ -66,7 +66,7 @@ def test_rows_in_memory_do_not_keep_a_quota_exceeded(start):
 
 
 def test_a_region_that_replays_its_log_clears_no_quota(new_cluster):
-    [node] = cluster = new_cluster(1, options=("--cores", "2", "--cache-size", "1GiB"))
+    [node] = cluster = new_cluster(1, options=(*CORES, "--cache-size", "1GiB"))
     for border in ("s/m", "u"):
         cluster.split(border, "kv")
     # They fit into a memtable, and take much longer to replay than the log of region 1.

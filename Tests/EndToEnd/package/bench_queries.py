@@ -11,7 +11,7 @@ from pathlib import Path
 import duckdb
 import martlet
 import results
-from harness import SMALL, Node, require
+from harness import Node, require
 from results import MANY_ROWS
 from tables import spark_session, store
 
@@ -90,7 +90,7 @@ def measure_spark(table, file):
 def main():
     with (
         tempfile.TemporaryDirectory(dir=results.FOLDER) as folder,
-        Node(Path(folder, "node"), *SMALL, "--cache-size", "512MiB") as node,
+        Node(Path(folder, "node"), "--cores", "1", "--cache-size", "512MiB") as node,
     ):
         file = Path(folder, "orders.json")
         file.write_text("".join(f"{line}\n" for line in rows(MANY_ROWS)))

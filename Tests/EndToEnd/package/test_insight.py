@@ -8,7 +8,7 @@ import select
 import subprocess
 
 import pytest
-from harness import PROGRAM, WAIT_SECONDS, clean_environment, free_port, until
+from harness import PROGRAM, SMALL, WAIT_SECONDS, clean_environment, free_port, until
 
 
 def run(node, *words, status=0):
@@ -166,8 +166,8 @@ def test_a_terminal_gets_screens_and_progress(start, tmp_path):
     twice = r"(?s)(\x1b\[H\x1b\[J.*){2}"
     assert "\x1b[2J" not in on_a_terminal(["top", "--url", node.url], twice)
 
-    serve = ["serve", "--data-dir", tmp_path / "joiner", "--join", node.url, "--cores", "1"]
-    serve += ["--listen", f"127.0.0.1:{free_port()}", "--cache-size", "64MiB"]
+    serve = ["serve", "--data-dir", tmp_path / "joiner", "--join", node.url, *SMALL]
+    serve += ["--listen", f"127.0.0.1:{free_port()}"]
     on_a_terminal(serve, "joined: this store has 1 region")
 
 

@@ -6,7 +6,7 @@ versions, return to EARLIER one after the other, delete every raw key there, and
 snapshot. Then they become PROGRAM again. Exits 0 if every version is still there at each store."""
 import os, sys
 from check_mixed import ask, expect, lead, replace
-from harness import PROGRAM, Cluster
+from harness import CORES, PROGRAM, Cluster
 
 # More than the log that a leader keeps for followers, which then need a snapshot (Limits).
 LOG_BYTES, VALUE = 300 << 20, "x" * 4_000_000
@@ -64,5 +64,5 @@ def check(earlier, cluster):
 
 
 if __name__ == "__main__":
-    with Cluster(options=()) as cluster:
+    with Cluster(options=CORES) as cluster:
         check(os.path.abspath(sys.argv[1]), cluster)

@@ -6,7 +6,7 @@ loopback, one of them EARLIER; both commands go through each gateway while each 
 other writes go on beside them. Exits 0 if what an outdated leader does not know is refused with its
 name, and no other request notices."""
 import json, os, sys, threading
-from harness import PROGRAM, Cluster
+from harness import CORES, PROGRAM, Cluster
 
 
 def ask(node, method, path, body=None):
@@ -116,5 +116,5 @@ def check(earlier, cluster):
 
 
 if __name__ == "__main__":
-    with Cluster(options=()) as cluster:
+    with Cluster(options=CORES) as cluster:
         check(os.path.abspath(sys.argv[1]), cluster)

@@ -3,7 +3,7 @@
 import os
 import sys
 
-from harness import PROGRAM, Cluster
+from harness import CORES, PROGRAM, Cluster
 
 KNOWN = "query?columns=n:int64,x:float64&aggregates=sum.n,count.x"
 ADDED = {
@@ -31,7 +31,7 @@ def check(cluster, leader, gateway):
         assert response.status == expected[0] and expected[1] in response.text, response
 
 
-with Cluster(options=()) as cluster:
+with Cluster(options=CORES) as cluster:
     for cluster.program in os.path.abspath(sys.argv[1]), PROGRAM, PROGRAM:
         cluster.add(1)
     cluster.wait_until_settled()

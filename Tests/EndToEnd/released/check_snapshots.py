@@ -5,7 +5,7 @@ One program sends a snapshot. The other one receives it and crashes during the i
 first program then completes the installation in that directory. Both programs take both roles."""
 import os, sys
 from check_mixed import ask, expect, lead
-from harness import PROGRAM, WAIT_SECONDS, Cluster
+from harness import CORES, PROGRAM, WAIT_SECONDS, Cluster
 
 VALUES = 80  # Values of 1 MiB: more than the log keeps.
 
@@ -38,6 +38,6 @@ if __name__ == "__main__":
     earlier, program = os.path.abspath(sys.argv[1]), PROGRAM
     for point in "snapshot.cleared", "snapshot.taken":
         for sender, receiver in (program, earlier), (earlier, program):
-            with Cluster(options=()) as cluster:
+            with Cluster(options=CORES) as cluster:
                 check(sender, receiver, point, cluster)
     print("each program receives the snapshots of the other, and completes its installations")

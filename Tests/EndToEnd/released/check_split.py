@@ -5,7 +5,7 @@ The first split is refused while a member runs EARLIER. Afterwards EARLIER neith
 directory nor becomes a voter, and its log says why."""
 import os, sys
 from check_mixed import ask, expect, lead, replace
-from harness import PROGRAM, WAIT_SECONDS, Cluster
+from harness import CORES, PROGRAM, WAIT_SECONDS, Cluster
 
 
 def check(earlier, cluster):
@@ -47,5 +47,5 @@ def check(earlier, cluster):
 
 
 if __name__ == "__main__":
-    with Cluster(options=()) as cluster:
+    with Cluster(options=CORES) as cluster:
         check(os.path.abspath(sys.argv[1]), cluster)

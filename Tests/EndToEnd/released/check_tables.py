@@ -10,7 +10,7 @@ import random
 import sys
 
 from check_mixed import ask
-from harness import PROGRAM, Cluster
+from harness import CORES, PROGRAM, Cluster
 
 KEYS, TURNS, WRITES = 1500, 8, 400
 
@@ -69,5 +69,5 @@ def check(earlier, cluster):
 
 
 if __name__ == "__main__":
-    with Cluster(options=()) as cluster:
+    with Cluster(options=CORES) as cluster:
         check(os.path.abspath(sys.argv[1]), cluster)

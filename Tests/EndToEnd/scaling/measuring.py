@@ -13,7 +13,7 @@ WARMUP_SECONDS = 1
 
 
 def running(region_size="1GiB"):
-    return Cluster(replicas=3, options=[*OPTIONS, "--region-size", region_size])
+    return Cluster(replicas=3, options=[*OPTIONS, "--cores", "1", "--region-size", region_size])
 
 
 def generate(url, seconds, *options):

@@ -26,7 +26,7 @@ import pgbench
 import pytest
 import workloads
 from admin import right
-from harness import WAIT_SECONDS, Cluster, Programs, require
+from harness import CORES, WAIT_SECONDS, Cluster, Programs, require
 from harness.busy import require_short_turns
 from harness.network import Network
 from loads import Ballast
@@ -74,7 +74,7 @@ def new_key_file(path: Path) -> Path:
 def encrypted_cluster(folder: Path) -> Network:
     # A small cache is full before the warm-up ends.
     key_file = new_key_file(folder.with_suffix(".key"))
-    options = ["--cores", "2", "--cache-size", "16MiB", "--encryption-key-file", key_file]
+    options = [*CORES, "--cache-size", "16MiB", "--encryption-key-file", key_file]
     return Network(3, tokens=True, options=options, folder=folder, round_trip=ROUND_TRIP_SECONDS)
 
 

@@ -1,14 +1,13 @@
 """Three nodes with three regions of versioned keys."""
 
 import pytest
-from harness import SMALL, Cluster
+from harness import Cluster
 from open_txns import BORDERS, holders
 
 
 @pytest.fixture(scope="session")
 def shared_cluster(tmp_path_factory):
-    options = [*SMALL, "--cores", "2"]
-    with Cluster(3, options=options, folder=tmp_path_factory.mktemp("cluster")) as cluster:
+    with Cluster(3, folder=tmp_path_factory.mktemp("cluster")) as cluster:
         cluster.divide([], BORDERS)
         cluster.configure(balance=False)
         yield cluster

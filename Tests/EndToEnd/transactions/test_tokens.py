@@ -4,7 +4,7 @@ import copy
 
 import pytest
 from admin import right
-from harness import Cluster, send, until
+from harness import CORES, Cluster, send, until
 from open_txns import Txn, background, ok, problem, put
 
 
@@ -79,7 +79,7 @@ def test_a_revocation_ends_the_transactions_of_its_token(cluster):
 
 @pytest.mark.long
 def test_a_token_gets_half_of_the_memory_of_a_node(new_cluster):
-    cluster, txns = new_cluster(1, tokens=True, options=["--cores", "2"]), []
+    cluster, txns = new_cluster(1, tokens=True, options=CORES), []
 
     def fill(name):
         """Returns how many values of 4 MiB the token can add."""
