@@ -10,7 +10,7 @@ func withNode(_ options: String..., body: (Client, RunningProgram) async throws 
 {
     let folder = try makeFolder()
     defer { try? FileManager.default.removeItem(at: folder) }
-    let serve = ["serve", "--data-dir", "data", "--listen", "127.0.0.1:0", "--cores", "1"]
+    let serve = ["serve", "--data-dir", "data", "--listen", "127.0.0.1:0"]
     let node = try Program(
         arguments: serve + ["--log-level", "info", "--enable-failpoints"] + options
     )

@@ -10,7 +10,8 @@ package enum JWTVerifier {
     package static let attemptsMax = 4
 
     package static func verify(
-        _ text: Bytes, by table: TokenTable, at wall: WallTime
+        _ text: Bytes, by table: TokenTable, withdrawn: WithdrawnKeys = WithdrawnKeys(),
+        at wall: WallTime
     ) -> Result<VerifiedJWT, JWTFault> {
         Result { () throws(JWTFault) in
             let jwt = try SignedJWT(text)
@@ -21,17 +22,31 @@ package enum JWTVerifier {
             } catch {
                 // History: (1) a client is idle while its JWT expires and the key is withdrawn,
                 // (2) it gets 503 because no fetch is possible, (3) it renews only after a 401.
-                if error.issuerToAsk != nil { try jwt.claims.checkPeriod(at: wall) }
-                throw error
+                try jwt.claims.checkPeriod(at: wall)
+                let former = withdrawn.keys(ofIssuer: jwt.claims.issuer)
+                guard signer(of: jwt, among: former).key != nil else { throw error }
+                throw .formerKey(issuer: jwt.claims.issuer)
             }
         }
     }
 
-    /// Tries the keys with the JWT's `kid` first, and then the keys without a `kid`. For a JWT
-    /// without a `kid`, any key may fit.
     package static func verify(
         _ jwt: SignedJWT, by keys: some Sequence<JWTKey>
     ) throws(JWTFault) -> VerifiedJWT {
+        let (key, isKnown) = signer(of: jwt, among: keys)
+        if let key {
+            return VerifiedJWT(claims: jwt.claims, key: key, owner: owner(of: jwt.claims))
+        }
+        let issuer = jwt.claims.issuer
+        throw isKnown ? .signature(issuer: issuer) : .unknownKey(issuer: issuer, id: jwt.keyID)
+    }
+
+    /// Tries the keys with the JWT's `kid` first, and then the keys without a `kid`. For a JWT
+    /// without a `kid`, any key may fit.
+    /// - Returns: the key that verifies the JWT, and whether any key has its `kid`.
+    private static func signer(
+        of jwt: SignedJWT, among keys: some Sequence<JWTKey>
+    ) -> (key: JWTKey?, isKnown: Bool) {
         var (named, others) = ([JWTKey](), [JWTKey]())
         var isKnown = false
         func add(_ key: JWTKey, to list: inout [JWTKey]) {
@@ -46,11 +61,7 @@ package enum JWTVerifier {
                 add(key, to: &others)
             }
         }
-        for key in (named + others).prefix(attemptsMax) where key.verifies(jwt) {
-            return VerifiedJWT(claims: jwt.claims, key: key, owner: owner(of: jwt.claims))
-        }
-        let issuer = jwt.claims.issuer
-        throw isKnown ? .signature(issuer: issuer) : .unknownKey(issuer: issuer, id: jwt.keyID)
+        return ((named + others).prefix(attemptsMax).first { $0.verifies(jwt) }, isKnown)
     }
 
     private static func owner(of claims: JWTClaims) -> SecretDigest {

@@ -11,11 +11,10 @@ final class LiveNode {
     init(
         data: String, prefix: [String] = [], options: [String] = [], isAwaited: Bool = true
     ) throws {
-        // Two cores, so that what passes between them is tested.
         let words =
             prefix + [
                 Program.binary.path, "serve", "--data-dir", data, "--listen", "127.0.0.1:0",
-                "--log-format", "json", "--log-level", "notice", "--cores", "2",
+                "--log-format", "json", "--log-level", "notice",
             ]
         program = try Tool.named(words[0], words.dropFirst() + options).start()
         guard isAwaited else {

@@ -48,7 +48,8 @@ def cluster(nodes):
 @pytest.fixture
 def lone(new_cluster):
     """A single node, which stays the leader while its disk pauses. Both spaces split at "m"."""
-    cluster = new_cluster(1, tokens=True, options=[*SMALL, "--enable-failpoints"])
+    # Each event loop has its own places for the reads of a token.
+    cluster = new_cluster(1, tokens=True, options=[*SMALL, "--cores", "1", "--enable-failpoints"])
     for space in ("raw", "kv"):
         cluster.split("m", space)
     return cluster[0]

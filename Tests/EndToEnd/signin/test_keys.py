@@ -81,7 +81,8 @@ def test_an_empty_set_ends_the_last_key(node, admin, issuer):
     issuer.published = []
     assert send(node, issuer.sign("u", headers={"kid": "unknown"}), OWN).status == 401
     assert send(node, known, OWN).status == 401
-    assert send(node, issuer.sign("new"), OWN).status in (401, 503)
+    # Each request has its own connection, so these reach all event loops.
+    assert {send(node, issuer.sign(f"new{n}"), OWN).status for n in range(16)} == {401}
     node.secret = admin.secret
     events = until(lambda: node.get("/v1/events?event=key_fetch_failed")["events"], "its event")
     assert "it is empty" in events[0]["reason"]

@@ -42,9 +42,9 @@ import Testing
         defer { try? FileManager.default.removeItem(atPath: path) }
         let (failures, failed) = AsyncStream.makeStream(of: NodeFailure.self)
         let failpoints = FailpointRegistry()
-        let node = try await RunningNodeTests.start(
-            path, cores: 1, failpoints: failpoints
-        ) { failed.yield($0) }
+        let node = try await RunningNodeTests.start(path, failpoints: failpoints) {
+            failed.yield($0)
+        }
         try Self.shutListener(of: node.addresses[0])
         try await Self.untilAnswered(at: node.addresses[0])
 
@@ -74,7 +74,7 @@ import Testing
     func anAddressOfAllIsNoPlaceToBeCalledAt(_ host: String) async throws {
         let path = RunningNodeTests.temporaryFolder()
         defer { try? FileManager.default.removeItem(atPath: path) }
-        let node = try await RunningNodeTests.start(path, cores: 1, host: host)
+        let node = try await RunningNodeTests.start(path, host: host)
         let port = try #require(node.addresses[0].port)
         let origin = Origin(scheme: .http, host: "127.0.0.1", port: port)
         let stores = try await HTTPClient.patient(origin).send(ClientRequest("GET", "/v1/stores"))

@@ -78,7 +78,7 @@ final class LocalCluster {
             })
         var settings = NodeSettings(
             dataDirectory: path, listen: [NodeSettings.Endpoint(host: "127.0.0.1", port: 0)],
-            cores: 2, tls: nil, takesClearFromAnywhere: false, cacheBytes: 16 << 20,
+            cores: Program.loops, tls: nil, takesClearFromAnywhere: false, cacheBytes: 16 << 20,
             connections: 100, allowedHosts: [],
             build: BuildInfo(version: "0.0.0", revision: "abc", swift: "6.3"),
             logLinesDropped: { 0 }, servesFailpoints: false,

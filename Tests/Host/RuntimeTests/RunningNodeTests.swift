@@ -13,7 +13,7 @@ import Testing
 
 @Suite struct RunningNodeTests {
     static func start(
-        _ path: String, cores: Int, host: String = "127.0.0.1",
+        _ path: String, cores: Int = Program.loops, host: String = "127.0.0.1",
         failpoints: FailpointRegistry = FailpointRegistry(),
         failed: @escaping @Sendable (NodeFailure) -> Void = {
             Issue.record("a node of a test has failed: \($0)")
@@ -46,6 +46,7 @@ import Testing
     }
 
     static func readBesideABatch(_ path: String) async throws {
+        // Both clients need the same event loop.
         let node = try await Self.start(path, cores: 1)
         let port = try #require(node.addresses[0].port)
         let origin = Origin(scheme: .http, host: "127.0.0.1", port: port)

@@ -42,6 +42,11 @@ package struct Program {
     /// With this file, which `make test-encrypted` names, the stores of all tests are encrypted.
     package static let keyFile = ProcessInfo.processInfo.environment["MARTLET_TEST_KEY_FILE"]
 
+    /// The event loops of a node, unless its test sets their number. An ordinary server has
+    /// several, but the default on a machine with two cores is one.
+    package static let loops =
+        ProcessInfo.processInfo.environment["MARTLET_TEST_CORES"].flatMap { Int($0) } ?? 2
+
     /// Runs to its end, which must come within `limit`.
     package func run(within limit: Duration = .seconds(20)) throws -> Outcome {
         let running = try start()
@@ -207,6 +212,7 @@ private func spawn(_ program: Program, streams: URL) throws -> pid_t {
 
     var defaults = ["PATH": "/usr/bin:/bin"]
     defaults["MARTLET_ENCRYPTION_KEY_FILE"] = Program.keyFile
+    if program.arguments.contains("serve") { defaults["MARTLET_CORES"] = "\(Program.loops)" }
     let environment = program.environment.merging(defaults) { own, _ in own }
     let words = [program.executable.path] + program.arguments
     let variables = environment.map { "\($0.key)=\($0.value)" }

@@ -15,8 +15,7 @@ package struct RecordedNode {
     /// Runs a node in a folder of its own, calls `body`, ends it, and checks what was answered.
     package static func run(_ arguments: String..., body: (RecordedNode) throws -> Void) throws {
         try withFolder { folder in
-            // Two cores, so that what passes between them is tested.
-            let serve = ["serve", "--data-dir", "data", "--listen", "127.0.0.1:0", "--cores", "2"]
+            let serve = ["serve", "--data-dir", "data", "--listen", "127.0.0.1:0"]
             let node = try Program(arguments: serve + ["--log-level", "info"] + arguments)
                 .in(folder).start()
             defer { node.close() }

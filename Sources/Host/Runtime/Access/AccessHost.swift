@@ -50,7 +50,8 @@ final class AccessHost: BodyScreen, @unchecked Sendable {
                 ticket, secret: secret, Secrets.digest(of: Bytes(secret.utf8)),
                 PeerSecret(text: peers, digest: Secrets.digest(of: Bytes(peers.utf8))))
             services.post(core, [.gateway(event)])
-        case .verify(let digest, let text, let table): jwts.verify(text, digest, by: table)
+        case .verify(let digest, let text, let table, let withdrawn):
+            jwts.verify(text, digest, by: table, withdrawn)
         }
     }
 

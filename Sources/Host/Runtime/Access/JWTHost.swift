@@ -29,16 +29,21 @@ final class JWTHost: @unchecked Sendable {
     }
 
     /// Verifies a JWT on a thread. The gateway queues the JWTs, and asks for one at a time.
-    func verify(_ text: Bytes, _ digest: SecretDigest, by table: TokenTable) {
+    func verify(
+        _ text: Bytes, _ digest: SecretDigest, by table: TokenTable, _ withdrawn: WithdrawnKeys
+    ) {
         guard threadShare.nextStart <= Clocks.monotonic() else {
-            _ = loop.schedule(at: threadShare.nextStart) { self.verify(text, digest, by: table) }
+            _ = loop.schedule(at: threadShare.nextStart) {
+                self.verify(text, digest, by: table, withdrawn)
+            }
             return
         }
         threads.submit { [self] state in
             // The node is stopping. It closes the connections, which cancels their requests.
             guard state == .active else { return }
             let start = Clocks.threadNanoseconds()
-            let result = JWTVerifier.verify(text, by: table, at: Clocks.wall())
+            let result = JWTVerifier.verify(
+                text, by: table, withdrawn: withdrawn, at: Clocks.wall())
             let spent = Clocks.threadNanoseconds() - start
             let cost =
                 if case .failure = result { max(spent, Self.refusalNanoseconds) } else { spent }

@@ -37,6 +37,7 @@ package struct AccessControl: Sendable {
     /// What every request reads of the copy, so that it touches no shared reference count for that.
     private var state: (isEnforced: Bool, outdatedAt: Instant)?
     private(set) var revision: UInt64
+    private(set) var withdrawnKeys = WithdrawnKeys()
     /// Also from before the first token, oldest first. It may contain streams that have ended.
     private var lasting: [Lasting] = []
     /// The count at which `lasting` is cleared of those.
@@ -74,7 +75,9 @@ package struct AccessControl: Sendable {
         revision = new.table.revision
         agesAt = new.confirmedAt == nil ? .distantFuture : new.outdatedAt
         nextDeadline = min(agesAt, expiryDueAt)
-        return new.table.revision != copy?.table.revision
+        guard new.table.revision != copy?.table.revision else { return false }
+        if let old = copy?.table { withdrawnKeys.follow(from: old, to: new.table) }
+        return true
     }
 
     /// Returns whether the copy has become too old since the last call.

@@ -14,7 +14,7 @@ package enum AccessEffect: Sendable {
     case screen(AccessCopy)
     /// Check the form and the signature of a JWT on another thread, and report `jwtVerified`. No
     /// other `verify` of this gateway follows before that.
-    case verify(SecretDigest, text: Bytes, TokenTable)
+    case verify(SecretDigest, text: Bytes, TokenTable, WithdrawnKeys)
 }
 
 /// The fields of an audit line that are known when its request begins. It contains no keys.

@@ -4,7 +4,8 @@
 /// A rate is a bucket that holds one second's worth, kept as the time until which its use is paid.
 /// A request passes while the bucket is not empty and may overdraw it, so a batch of any size can
 /// pass, and the rate holds on average. Each core has all buckets, and tells the others what it has
-/// used. So a node exceeds a limit by at most what its other cores admit in one pause.
+/// used. So a node exceeds a limit by at most what its other cores admit in one pause. An
+/// overdraft that would outlast the pause is told at once.
 ///
 /// An allowance is a bucket that holds one day's worth. Its use is reserved in advance and partly
 /// returned (`Allowances`), so only deletes overdraw it.
@@ -20,9 +21,13 @@ internal import Transactions
 
 package struct TokenMeter: Sendable {
     private typealias Bucket = TokenUse.Bucket
+    /// Until when a bucket was paid before a use, and is paid after it.
+    private typealias Payment = (before: Instant, after: Instant)
 
     private static let second: UInt64 = 1_000_000_000
     private static let day = 86_400 * second
+    /// A bucket that is paid this far ahead stays empty until the next regular `share`.
+    private static let longDebt = second + Limits.tokenUsePause.wholeNanoseconds
     /// The other cores learn at once of a write that takes this fraction of an allowance.
     private static let urgentFraction: UInt64 = 64
     /// The number of buckets above which new subjects are refused. Most have up to three.
@@ -143,19 +148,30 @@ package struct TokenMeter: Sendable {
         let (product, isHuge) = UInt64(count).multipliedReportingOverflow(by: Self.second)
         let exact =
             isHuge ? min(UInt64(count) / bucket.rate, 86_400) * Self.second : product / bucket.rate
-        payAndShare(Int64(min(exact, Self.day)), of: bucket, at: now)
-    }
-
-    private mutating func payAndShare(_ cost: Int64, of bucket: Bucket, at now: Instant) {
-        pay(cost, of: bucket, at: now)
+        let (before, after) = payAndShare(Int64(min(exact, Self.day)), of: bucket, at: now)
         guard !isAlone else { return }
-        unshared[bucket, default: 0] += cost
-        shareSoon(at: now)
+        // Only the use that begins a long debt is urgent. The other cores then refuse anyway, and a
+        // client that stays at its limit causes no message for each request.
+        let long = now.nanoseconds + Self.longDebt
+        if before.nanoseconds <= long, long < after.nanoseconds { nextDeadline = now }
     }
 
-    private mutating func pay(_ cost: Int64, of bucket: Bucket, at now: Instant) {
-        let start = Int64(max(paidUntil[bucket] ?? now, now).nanoseconds)
-        paidUntil[bucket] = Instant(nanoseconds: UInt64(clamping: start + cost))
+    @discardableResult
+    private mutating func payAndShare(_ cost: Int64, of bucket: Bucket, at now: Instant) -> Payment
+    {
+        if !isAlone {
+            unshared[bucket, default: 0] += cost
+            shareSoon(at: now)
+        }
+        return pay(cost, of: bucket, at: now)
+    }
+
+    @discardableResult
+    private mutating func pay(_ cost: Int64, of bucket: Bucket, at now: Instant) -> Payment {
+        let before = max(paidUntil[bucket] ?? now, now)
+        let after = Instant(nanoseconds: UInt64(clamping: Int64(before.nanoseconds) + cost))
+        paidUntil[bucket] = after
+        return (before, after)
     }
 
     // MARK: Allowances

@@ -2,6 +2,10 @@
 ///
 /// The work of a read is known only afterwards, so few may run at once. History otherwise: (1) a
 /// token starts 500 counts, (2) all find the bucket full, (3) they occupy the readers for minutes.
+///
+/// The places belong to one core, because the node's reader threads grow with the cores too. A
+/// token with connections to all cores can queue more reads than there are threads, but `LongReads`
+/// gives the threads to the tokens in turn, and keeps half of them for short reads.
 internal import API
 package import Base
 internal import Commands

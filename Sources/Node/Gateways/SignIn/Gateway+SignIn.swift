@@ -65,7 +65,7 @@ extension Gateway {
         guard let table = access.copy?.table, let next = waitingJWTs.beginVerification() else {
             return
         }
-        effects.append(.access(.verify(next.digest, text: next.text, table)))
+        effects.append(.access(.verify(next.digest, text: next.text, table, access.withdrawnKeys)))
     }
 
     /// The current table decides. History otherwise: (1) the host verifies a JWT, (2) the
@@ -105,7 +105,8 @@ extension Gateway {
         }
         guard knownJWTs[digest] == nil else { return JWTFault.withdrawnKey.problem }
         let tokens = copy.table.tokens(ofIssuer: issuer)
-        let isForSignature = fault == .signature(issuer: issuer)
+        // JWTs of a withdrawn key may arrive for hours, and must not delay the fetch of a new key.
+        let isForSignature = fault.isFinalWithoutFetch
         let decision = keyRefreshes.decide(
             on: digest, of: issuer, among: tokens, isForSignature: isForSignature, at: now)
         switch decision {
@@ -173,10 +174,9 @@ extension Problem {
         "This node has not verified the JWT in time, because many others wait or its issuer is "
             + "slow. Nothing was done; repeat the request after Retry-After.")
 
-    /// The problem of a JWT for which no keys were fetched. A wrong signature is final, because it
-    /// far more often means a damaged JWT than a replaced key.
+    /// The problem of a JWT for which no keys were fetched.
     fileprivate static func withoutFetch(_ fault: JWTFault) -> Problem {
-        if case .signature = fault { return fault.problem }
+        if fault.isFinalWithoutFetch { return fault.problem }
         return Problem(
             .notReady,
             "\(fault.reason) The key may be new, but the last fetch of the issuer's keys has "

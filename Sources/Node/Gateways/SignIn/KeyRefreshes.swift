@@ -21,8 +21,8 @@ struct KeyRefreshes: Sendable {
         let issuer: Bytes
         let ticket: ScrapeToken
         let cause: SecretDigest
-        /// Whether a wrong signature has caused the refresh. The pause after it then delays no
-        /// refresh for an unknown key. See `KeySchedule.refresh`.
+        /// Whether a wrong signature or a withdrawn key has caused the refresh. The pause after it
+        /// then delays no refresh for an unknown key. See `KeySchedule.refresh`.
         let isForSignature: Bool
         let startedAt: Instant
         /// The calls in progress. There is one for each source, and each ends exactly once.

@@ -14,6 +14,8 @@ package enum JWTFault: Error, Hashable, Sendable {
     /// The id is empty if the JWT has no `kid`.
     case unknownKey(issuer: Bytes, id: Bytes)
     case withdrawnKey
+    /// One of the `WithdrawnKeys` has signed the JWT. Its issuer may have published it again.
+    case formerKey(issuer: Bytes)
     case expired(WallTime)
     case early(WallTime)
     case audience([Bytes])
@@ -28,8 +30,8 @@ package enum JWTFault: Error, Hashable, Sendable {
     package var dependsOnTable: Bool {
         switch self {
         case .malformed, .algorithm, .purpose, .expired, .early: false
-        case .signature, .unknownIssuer, .unknownKey, .withdrawnKey, .audience, .claims,
-            .tooManyRights:
+        case .signature, .unknownIssuer, .unknownKey, .withdrawnKey, .formerKey, .audience,
+            .claims, .tooManyRights:
             true
         }
     }
@@ -37,9 +39,15 @@ package enum JWTFault: Error, Hashable, Sendable {
     /// The issuer whose current keys might verify the JWT.
     package var issuerToAsk: Bytes? {
         switch self {
-        case .signature(let issuer), .unknownKey(let issuer, _): issuer
+        case .signature(let issuer), .unknownKey(let issuer, _), .formerKey(let issuer): issuer
         default: nil
         }
+    }
+
+    /// Whether the JWT is refused for good also if no keys can be fetched. A wrong signature more
+    /// often means a damaged JWT than a replaced key, and a withdrawn key seldom returns.
+    package var isFinalWithoutFetch: Bool {
+        if case .unknownKey = self { false } else { true }
     }
 
     /// The failed check, as one sentence.
@@ -53,7 +61,8 @@ package enum JWTFault: Error, Hashable, Sendable {
         case .unknownKey(_, []): "No key of the issuer verifies the JWT's signature."
         case .unknownKey(_, let id):
             "No key of the issuer verifies the JWT's signature, which has the kid \(Self.cite(id))."
-        case .withdrawnKey: "The key that signed the JWT is not accepted, or has been withdrawn."
+        case .withdrawnKey, .formerKey:
+            "The key that signed the JWT is not accepted, or has been withdrawn."
         case .expired(let time): "The JWT expired at \(Self.cite(time))."
         case .early(let time): "The JWT is not valid before \(Self.cite(time))."
         case .audience([]): "The JWT has no audience."
@@ -71,7 +80,7 @@ package enum JWTFault: Error, Hashable, Sendable {
             (name.starts(with: "HS".utf8) ? "The cluster would have to store its secret. " : "")
                 + "Sign with a private key and \(JWTAlgorithm.names)."
         case .purpose: "Send an access token or an ID token."
-        case .unknownKey, .withdrawnKey, .expired: "Get a new JWT from the issuer."
+        case .unknownKey, .withdrawnKey, .formerKey, .expired: "Get a new JWT from the issuer."
         case .early: "Wait until then, or correct the clock of the issuer or of the node."
         case .unknownIssuer, .audience, .claims:
             "An admin can compare it with the tokens by `martlet token check`."

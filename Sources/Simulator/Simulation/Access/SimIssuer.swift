@@ -89,7 +89,7 @@ struct SimIssuer {
 
     /// Stands for `JWTVerifier`, and like it knows only the keys in the table.
     func verify(
-        _ text: Bytes, by table: TokenTable, at wall: WallTime
+        _ text: Bytes, by table: TokenTable, withdrawn: WithdrawnKeys, at wall: WallTime
     ) -> Result<VerifiedJWT, JWTFault> {
         guard let jwt = issued[text] else { return .failure(.malformed("it was never issued")) }
         let (issuer, key) = (Bytes(Self.name.utf8), Self.key(jwt.key))
@@ -107,6 +107,9 @@ struct SimIssuer {
         let isKnown = tokens.contains { $0.keys.contains(key) }
         guard isKnown, jwt.forgery == nil else {
             do { try claims.checkPeriod(at: wall) } catch { return .failure(error) }
+            if jwt.forgery == nil, withdrawn.keys(ofIssuer: issuer).contains(key) {
+                return .failure(.formerKey(issuer: issuer))
+            }
             return .failure(
                 isKnown ? .signature(issuer: issuer) : .unknownKey(issuer: issuer, id: key.id))
         }

@@ -26,8 +26,9 @@ extension World {
 
     func execute(signInEffect effect: Effect, at place: CorePlace) {
         switch effect {
-        case .gateway(.access(.verify(let digest, let text, let table))):
-            let verdict = subjects.issuer.verify(text, by: table, at: knowledge(at: place).wall)
+        case .gateway(.access(.verify(let digest, let text, let table, let withdrawn))):
+            let verdict = subjects.issuer.verify(
+                text, by: table, withdrawn: withdrawn, at: knowledge(at: place).wall)
             let event = GatewayEvent.jwtVerified(digest, revision: table.revision, verdict)
             events.schedule(
                 .arrives(place, .gateway(event)), at: events.now + subjects.verificationDelay)

@@ -10,7 +10,7 @@ extension AccessEffect {
         case .draw: "draw secrets"
         case .audit(_, let note): "audit \(note.token ?? "-") at \(note.route.template)"
         case .screen(let copy): "screen by the tokens of \(copy.table.revision)"
-        case .verify(_, _, let table): "verify a JWT by the tokens of \(table.revision)"
+        case .verify(_, _, let table, _): "verify a JWT by the tokens of \(table.revision)"
         }
     }
 }

@@ -8,7 +8,7 @@ import Testing
 
 /// - Parameter failpoints: set on every node at every start.
 func withThreeNodes(
-    failpoints: String = "", cores: ThreeNodes.Cores = .two,
+    failpoints: String = "", cores: ThreeNodes.Cores = .usual,
     _ body: (ThreeNodes) async throws -> Void
 ) async throws {
     let folder = try makeFolder()
@@ -21,7 +21,7 @@ func withThreeNodes(
 
 final class ThreeNodes {
     enum Cores {
-        case two
+        case usual
         /// The nodes begin with 2, 3 and 1 cores, and each restart changes the number.
         case varying
     }
@@ -48,7 +48,7 @@ final class ThreeNodes {
     ///   - placed: changes how a node's program is run.
     init(
         in folder: URL, started count: Int = 3, certifiedBy authority: TestAuthority? = nil,
-        on network: NodeNetwork? = nil, cores: Cores = .two,
+        on network: NodeNetwork? = nil, cores: Cores = .usual,
         placed: @escaping (Program, Int) -> Program = { program, _ in program }
     ) async throws {
         self.placed = placed
@@ -107,7 +107,8 @@ final class ThreeNodes {
         _ node: Int, joining other: Int? = nil, failpoints: String = "", dying point: String? = nil,
         after passes: Int = 0, flags: [String]? = nil
     ) throws {
-        let coreCount = cores == .two ? 2 : 1 + (node + startCounts[node, default: 0]) % 3
+        let coreCount =
+            cores == .usual ? Program.loops : 1 + (node + startCounts[node, default: 0]) % 3
         startCounts[node, default: 0] += 1
         var arguments = [
             "serve", "--data-dir", "n\(node)", "--listen", place(node),

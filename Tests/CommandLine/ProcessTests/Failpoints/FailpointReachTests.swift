@@ -25,7 +25,7 @@ import Testing
             func start() throws -> FaultyNode {
                 try FaultyNode(
                     in: folder, failpoints: all, "--tls-cert", files.certificate, "--tls-key",
-                    files.key, "--log-level", "debug", "--cores", "2")
+                    files.key, "--log-level", "debug")
             }
             let first = try start()
             defer { first.program.kill() }

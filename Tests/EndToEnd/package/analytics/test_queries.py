@@ -13,7 +13,7 @@ import duckdb
 import martlet
 import pyarrow as pa
 import pytest
-from harness import PROGRAM, SMALL, WAIT_SECONDS, Node, clean_environment, send, until
+from harness import LOOPS, PROGRAM, SMALL, WAIT_SECONDS, Node, clean_environment, send, until
 from tables import (
     SCHEMA,
     VALUES,
@@ -178,10 +178,11 @@ def test_slow_queries_wait_and_leave_threads_to_other_reads(start):
     assert post(node.url, **body)["rows"] == [{"_key": "k"}]
     with ThreadPoolExecutor(33) as pool:
         try:
-            # The first two steps keep both places of long reads.
-            earlier = node.succeed("PUT", point, {"actions": "2*pause->off"})["hits"]
+            # The first steps keep all places of long reads.
+            places = max(2, LOOPS)
+            earlier = node.succeed("PUT", point, {"actions": f"{places}*pause->off"})["hits"]
             queries = [pool.submit(node.send, "POST", "/v1/query", body) for _ in range(33)]
-            until(lambda: node.get(point)["hits"] == earlier + 2, "two steps have stopped")
+            until(lambda: node.get(point)["hits"] == earlier + places, "these steps have stopped")
             until(lambda: len(node.get("/v1/requests")["requests"]) >= 33, "all have arrived")
             assert db.count("k") == 1
             assert [each.result().status for each in queries if each.done()] == []

@@ -29,6 +29,7 @@ import Testing
         let registry = FailpointRegistry(
             try FailpointSetting.list("gateway.parse=pause"), generator: SeededGenerator(seed: 1)
         ) { _ in }
+        // The read needs the event loop of the transactions.
         let node = try await RunningNodeTests.start(path, cores: 1, failpoints: registry)
         let port = try #require(node.addresses[0].port)
         let client = HTTPClient.patient(Origin(scheme: .http, host: "127.0.0.1", port: port))

@@ -29,7 +29,7 @@ import Testing
         _ path: String, _ registry: FailpointRegistry,
         _ body: (FailpointRegistry) async throws -> Void
     ) async throws {
-        let node = try await RunningNodeTests.start(path, cores: 1, failpoints: registry)
+        let node = try await RunningNodeTests.start(path, failpoints: registry)
         let port = try #require(node.addresses[0].port)
         let client = HTTPClient.patient(Origin(scheme: .http, host: "127.0.0.1", port: port))
         let value = Bytes(repeating: 7, count: Limits.valueBytes)

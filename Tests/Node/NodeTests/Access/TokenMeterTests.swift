@@ -75,6 +75,20 @@ import TokenRules
         #expect([0, 6, 24, 48].map(room) == [0, Int(rate) / 4, Int(rate), Int(rate)])
     }
 
+    @Test func onlyTheBeginningOfALongDebtIsSharedAtOnce() throws {
+        var (one, other) = (TokenMeter(cores: 2), TokenMeter(cores: 2))
+        let (limited, now) = (token(bytes: 1_000), accessTime(0).instant)
+        one.charge(limited, byteCount: 1_050, at: now)
+        #expect(one.nextDeadline == now + Limits.tokenUsePause)
+        one.charge(limited, byteCount: 5_000, at: now)
+        #expect(one.nextDeadline == now)
+        let share = one.share()
+        other.take(try #require(share), at: now)
+        #expect(wait(&other, limited, at: 0) == 5)
+        one.charge(limited, byteCount: 5_000, at: now)
+        #expect(one.nextDeadline == now + Limits.tokenUsePause)
+    }
+
     @Test func theOtherCoresLearnWhatIsReservedAndReturned() throws {
         var (one, other) = (TokenMeter(cores: 2), TokenMeter(cores: 2))
         let bucket = TokenUse.Bucket(token: 1, rate: 86_400, unit: .allowance)

@@ -61,6 +61,45 @@ import TokenRules
         #expect(statuses(before, after) == [200, 401] && node.refreshes.isEmpty)
     }
 
+    @Test func aWithdrawnKeyIsFinalAlsoWhereItsJWTIsNew() {
+        let former = JWTFault.formerKey(issuer: SignInGateway.issuer)
+        node.adopt(SignInGateway.table(keys: [2], revision: 2))
+        let first = node.get(with: "ann")
+        #expect(node.withdrawnKeys == [SignInGateway.key(1)])
+        node.judge(.failure(former))
+        node.answerRefresh(.refused(.busy))
+        node.judge(.failure(former))
+        let second = node.get(with: "bob")
+        node.judge(.failure(former))
+        #expect(statuses(first, second) == [401, 401] && node.refreshes.isEmpty)
+        let new = node.get(with: "eve")
+        node.judge(.failure(unknownKey))
+        #expect(statuses(new) == [nil] && node.refreshes.count == 1)
+    }
+
+    @Test func aWithdrawnKeyMayReturn() {
+        node.adopt(SignInGateway.table(keys: [], revision: 2))
+        let request = node.get(with: "ann")
+        node.judge(.failure(.formerKey(issuer: SignInGateway.issuer)))
+        node.adopt(SignInGateway.table(revision: 3))
+        node.answerRefresh(fetched)
+        node.judge(.success(ann))
+        #expect(statuses(request) == [200])
+    }
+
+    @Test func onlyTheLatestWithdrawnKeysAreKept() {
+        var withdrawn = WithdrawnKeys()
+        let (all, none) = (Array(UInt8.min...UInt8.max), SignInGateway.table(keys: [], revision: 2))
+        withdrawn.follow(from: SignInGateway.table(keys: all, revision: 1), to: none)
+        let latest = JWTKey(id: [], kind: .ed25519, material: [])
+        var table = none
+        table["users"] = none["users"]?.with(fetchedKeys: [latest])
+        for _ in 0..<2 { withdrawn.follow(from: table, to: none) }
+        let kept = withdrawn.keys(ofIssuer: SignInGateway.issuer)
+        #expect(kept == [latest] + all.prefix(WithdrawnKeys.countMax - 1).map(SignInGateway.key))
+        #expect(withdrawn.keys(ofIssuer: []).isEmpty)
+    }
+
     @Test func aLaggingNodeRefusesOnlyWhatNoTableAccepts() {
         node.advance(to: 5_001)
         let (new, unsigned) = (node.get(with: "ann"), node.get(with: "eve"))

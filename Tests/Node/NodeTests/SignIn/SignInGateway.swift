@@ -39,6 +39,8 @@ final class SignInGateway {
     private(set) var statuses: [ExchangeID: Int] = [:]
     private(set) var released: [ExchangeID] = []
     private(set) var verifications: [(digest: SecretDigest, revision: UInt64)] = []
+    /// The keys of the issuer that the last verification has named as withdrawn.
+    private(set) var withdrawnKeys: [JWTKey] = []
     private(set) var refreshes: [ScrapeToken] = []
     /// How often the gateway has told a shard to give up a request.
     private(set) var expiryCount = 0
@@ -95,8 +97,9 @@ final class SignInGateway {
             switch effect {
             case .respond(let exchange, let response, _): statuses[exchange] = response.status
             case .released(let exchange): released.append(exchange)
-            case .access(.verify(let digest, _, let table)):
+            case .access(.verify(let digest, _, let table, let withdrawn)):
                 verifications.append((digest, table.revision))
+                withdrawnKeys = withdrawn.keys(ofIssuer: Self.issuer)
             case .send(let envelope):
                 switch envelope.body {
                 case .toShard(.tokenRequest(let ticket, _)): refreshes.append(ticket)
