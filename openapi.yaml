@@ -4680,6 +4680,7 @@ components:
         request_timeout_seconds: { type: integer, format: int64 }
         request_timeout_seconds_default: { type: integer, format: int64 }
         json_depth: { type: integer, format: int64 }
+        json_values: { type: integer, format: int64, description: 'The members and elements of a request body, outside of `value_json`.' }
         idle_timeout_seconds:
           type: integer
           format: int64
@@ -4804,6 +4805,7 @@ components:
         request_timeout_seconds: 600
         request_timeout_seconds_default: 30
         json_depth: 16
+        json_values: 1048576
         idle_timeout_seconds: 60
         undo_keys: 100000
         undo_bytes: 16777216

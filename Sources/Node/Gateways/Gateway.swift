@@ -7,7 +7,7 @@
 /// Its state is in parts, and this type passes events between them. This file has the path of a
 /// request that needs nothing else. Each folder has its parts and the extensions that use them:
 ///
-///     Requests/       requests in progress, their deadlines, and the budget of a turn
+///     Requests/       requests in progress, their deadlines and memory, and the budget of a turn
 ///     Access/         the check of each request by its token, and the routes of tokens
 ///     SignIn/         known JWTs, and the requests that wait for a verification
 ///     Costs/          the time and work of each request, and the limits of work
@@ -55,6 +55,7 @@ package struct Gateway {
 
     var names: RequestNames
     var requests = OpenRequests()
+    var memory: OperationMemory
     var turn: TurnBudget
     var largeValues = LargeValues()
 
@@ -110,6 +111,7 @@ package struct Gateway {
         open = OpenTransactions(sharing: openBudget, generator: generator)
         let budgets = NodeBudgets(cores: cores, add: sums)
         lockWaits = LockWaits(budgets, bytesMax: info.memory.lockWaitBytes)
+        memory = OperationMemory(budgets, bytesMax: info.memory.requestBytes)
         runs = HostedRuns(memory: info.memory)
         turn = TurnBudget(bytesMax: info.memory.unansweredBytes)
         routing = RoutingTable(store: info.store, core: address.core, cores: cores)
@@ -206,6 +208,7 @@ package struct Gateway {
     @inline(__always)
     private mutating func endStep(at now: Now, into effects: inout Effects) {
         if watchWork.isWanted || hasSentDeliveries { serveWatches(at: now, into: &effects) }
+        if memory.isDue { admitWaiting(into: &effects) }
         deliveries.sendRuns(into: &effects)
     }
 
@@ -223,7 +226,7 @@ package struct Gateway {
         )
         var sender = request.sender
         if routed.route == .token, request.headers.isForwarded { sender.isLoopback = false }
-        guard
+        guard takeMemory(for: request, routed, context, since: now, at: now, into: &effects),
             let permitted = admit(
                 routed, context, from: sender, request.headers, at: now, into: &effects)
         else { return nil }

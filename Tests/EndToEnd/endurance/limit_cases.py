@@ -97,6 +97,10 @@ def heads(trial):
     for depth in (*(size for size, _ in trial.around("json_depth", None)), 100_000):
         body = b'{"then":' + b"[" * (depth - 1) + b"]" * (depth - 1) + b"}"
         require(trial.send("POST", "/v1/txn", body, JSON).status == 400, f"a depth of {depth}")
+    # The list is one of the values.
+    for count, refusal in trial.around("json_values", TOO_LARGE):
+        body = b'{"prefix":[' + b"1," * (count - 2) + b"1]}"
+        trial.expect(refusal or "invalid_argument", "POST", "/v1/query", body, JSON)
 
 
 def numbers(trial):

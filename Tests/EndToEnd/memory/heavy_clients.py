@@ -8,11 +8,12 @@ import random
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import MIB, guarantee, require, until
+from harness import MIB, encode, guarantee, require, until
 
 # It does not compress, so it takes its whole size in every cache and table.
 NOISE = random.Random(1).randbytes(8 * MIB)
 TEXT = NOISE.hex()
+JSON = {"Content-Type": "application/json"}
 DROPPED = (http.client.IncompleteRead, ConnectionResetError)
 
 
@@ -30,6 +31,7 @@ class Crowd:
         self.excuses = (429,) if len(nodes) == 1 else (429, 503, 504)
         self.turns = itertools.cycle(nodes)
         self.acknowledged = {}
+        self.counts = {}
         self.served = collections.Counter()
         self.refusals = 0
         self.is_done = threading.Event()
@@ -73,6 +75,9 @@ class Crowd:
             for path, expected in self.acknowledged.items():
                 found = client.send("GET", path)
                 guarantee(found.body == expected(), f"{path} has {found}")
+            for path, expected in self.counts.items():
+                found = client.succeed("GET", path)["count"]
+                guarantee(found == expected, f"{path} has {found} keys instead of {expected}")
 
     # Writers
 
@@ -94,6 +99,27 @@ class Crowd:
             if not self.is_served("transaction", client.send("POST", "/v1/txn", {"then": puts})):
                 return False
             self.acknowledged[f"/v1/kv/{prefix}{count - 1}"] = lambda: TEXT[:size].encode()
+            return True
+
+        return attempt
+
+    def small_puts(self, path, prefix, count):
+        """A batch or a transaction with so many puts of the least size."""
+        keys = [f"{prefix}{n:x}" for n in range(count)]
+        puts = [{"op": "put", "key": key, "value": ""} for key in keys]
+        body = encode({"then" if path == "/v1/txn" else "ops": puts})
+        space = "/v1/raw" if "raw" in path else "/v1"
+
+        def attempt(client):
+            response = client.send("POST", f"{path}?timeout_ms=300000", body, JSON)
+            if not self.is_served(path, response):
+                return False
+            if response.json().get("failed"):
+                errors = [each["error"] for each in response.json()["results"] if not each["ok"]]
+                require({each["status"] for each in errors} <= {*self.excuses}, f"{errors[0]}")
+                self.refusals += 1
+                return False
+            self.counts[f"{space}/count?prefix={prefix}"] = count
             return True
 
         return attempt

@@ -43,9 +43,9 @@ def test_further_event_loops_with_their_least_memory(start_limited):
     write_beside_scans_and_watches(Crowd(start_limited(1024, "--cores", "3")), 24)
 
 
-def start_three(start_limited):
-    first = start_limited(LEAST_MEBIBYTES)
-    others = [start_limited(LEAST_MEBIBYTES, "--join", first.url) for _ in range(2)]
+def start_three(start_limited, *options):
+    first = start_limited(LEAST_MEBIBYTES, *options)
+    others = [start_limited(LEAST_MEBIBYTES, *options, "--join", first.url) for _ in range(2)]
 
     def roles():
         return [store["role"] for store in first.get("/v1/stores")["stores"]]

@@ -157,6 +157,11 @@ package struct BackupReader: Sendable {
     /// - Returns: the block that the line ends.
     private mutating func readLine() throws(Problem) -> Block? {
         let line = line
+        do {
+            try JSONValue.refuseManyValues(in: line)
+        } catch {
+            throw .cause("has more than \(Limits.jsonValues) members and elements")
+        }
         guard let header = progress.header else {
             progress.header = try JSONValue.read(line) { (root) throws(Problem) in
                 try BackupHeader(root)

@@ -43,6 +43,7 @@ extension Limits {
         "request_timeout_seconds": requestTimeoutMax.components.seconds,
         "request_timeout_seconds_default": requestTimeoutDefault.components.seconds,
         "json_depth": jsonDepth,
+        "json_values": jsonValues,
         "idle_timeout_seconds": idleTimeout.components.seconds,
         "undo_keys": keysPerUndo,
         "undo_bytes": undoBytes,

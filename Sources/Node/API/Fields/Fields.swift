@@ -308,11 +308,18 @@ struct Fields {
         }
     }
 
-    /// Returns the elements of an array of strings, or nil if the field is absent.
+    /// Returns the elements of an array of strings, or nil if the field is absent. Its caller may
+    /// have a lower limit.
     func texts(_ name: FieldName) throws(Problem) -> [Bytes]? {
         guard let value = value(name) else { return nil }
         var invalid: Problem { mistake(.invalidArgument, name, "Must be an array of strings.") }
         guard case .member(let list) = value, list.kind == .array else { throw invalid }
+        guard list.count <= Limits.operationsPerBatch else {
+            throw mistake(
+                .invalidArgument, name,
+                "Has \(list.count) elements, and no list may have more than "
+                    + "\(Limits.operationsPerBatch). Name fewer.")
+        }
         var texts: [Bytes] = []
         texts.reserveCapacity(list.count)
         try list.forEachElement { (element) throws(Problem) in

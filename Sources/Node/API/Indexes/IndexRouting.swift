@@ -75,6 +75,7 @@ extension Fields {
 
     fileprivate func indexConditions() throws(Problem) -> [IndexCondition] {
         let allowed = FieldNames(.name, .type, .path, .operation, .value, .values)
+        try refuseManyConstants(in: .conditions, advice: "Name fewer.")
         return try objects(.conditions, allowed) { (each) throws(Problem) in
             let condition = try each.condition(on: .name)
             return IndexCondition(try each.indexColumn(), condition.operation, condition.constants)

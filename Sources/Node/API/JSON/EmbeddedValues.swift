@@ -1,8 +1,8 @@
 /// Reads the `value_json` fields of a body without changing a digit.
 ///
 /// simdjson refuses long integers and rounds fractions. So these fields are replaced by strings
-/// with their text, and the body is parsed again. That happens only after simdjson has failed or
-/// `Fields` has met such a field, so that other requests pay nothing.
+/// with their text, and the body is parsed again. That happens only after simdjson has failed, the
+/// body has too many values, or `Fields` has met such a field, so that other requests pay nothing.
 internal import Base
 internal import JSONBytes
 
@@ -18,12 +18,15 @@ extension JSONValue {
         _ document: Bytes, _ body: (JSONValue) throws(Problem) -> Result
     ) throws(Problem) -> Result {
         do {
+            try refuseManyValues(in: document)
             return try read(document, body)
         } catch {
-            guard error.code == .malformedJSON || error == .embeddedValue,
+            guard
+                error.code == .malformedJSON || error == .embeddedValue || error == .tooManyValues,
                 let values = EmbeddedValues(in: document)
             else { throw error }
             let quoted = try values.quoted()
+            try refuseManyValues(in: quoted)
             do {
                 return try read(quoted, hasQuotedValues: true, body)
             } catch {

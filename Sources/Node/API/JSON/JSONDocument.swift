@@ -153,6 +153,9 @@ package struct JSONValue {
         kind == .array || kind == .object ? Int(payload >> 32) : 0
     }
 
+    /// The words of the tape for the value and all that it contains: about one for each token.
+    var wordCount: Int { indexAfter - index }
+
     private var payload: UInt64 { tape[index] & 0x00FF_FFFF_FFFF_FFFF }
 
     private func at(_ index: Int) -> JSONValue {

@@ -169,6 +169,10 @@ extension Fields {
                 path: try each.bytes(.path))
         }
         let conditionNames = FieldNames(.column, .operation, .value, .values)
+        for list in [FieldName.conditions, .whereAny] {
+            try refuseManyConstants(
+                in: list, advice: "Divide the query, and give all parts the same version in at.")
+        }
         text.conditions = try objects(.conditions, conditionNames) {
             (each) throws(Problem) in try each.condition(on: .column)
         }
@@ -209,6 +213,18 @@ extension Fields {
             elements.append(try read(each))
         }
         return elements
+    }
+
+    /// Counts the constants in a list of conditions before they are copied.
+    func refuseManyConstants(in list: FieldName, advice: String) throws(Problem) {
+        var count = 0
+        try forEachElement(of: list) { (condition, _) throws(Problem) in
+            count += condition[FieldName.values.text]?.count ?? 0
+        }
+        guard count > Limits.constantsPerQuery else { return }
+        throw mistake(
+            .invalidArgument, list,
+            "Has at most \(Limits.constantsPerQuery) constants; this one has \(count). \(advice)")
     }
 
     /// - Parameter column: the field with the name of its column.

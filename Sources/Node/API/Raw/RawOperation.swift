@@ -49,6 +49,7 @@ enum RawOperation: String, CaseIterable {
             throw fields.mistake(
                 .invalidArgument, .operations, "Required: an array of operations.")
         }
+        guard operations.count <= Limits.operationsPerBatch else { throw tooMany(operations.count) }
         var commands: [Command] = []
         var items: [RawItem] = []
         commands.reserveCapacity(operations.count)
@@ -56,9 +57,6 @@ enum RawOperation: String, CaseIterable {
         var alteredTags: [Fingerprint] = []
         var element = Fields(.body)
         try operations.forEachElement { (value) throws(Problem) in
-            guard commands.count < Limits.operationsPerBatch else {
-                throw tooMany(operations.count)
-            }
             try element.read(value, at: .operation(commands.count), allowed: allNames)
             let (command, item) = try single(element)
             commands.append(command)

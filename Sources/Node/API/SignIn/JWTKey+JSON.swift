@@ -9,6 +9,12 @@ extension JWTKey {
     package static func all(
         in set: JSONValue, of issuer: Bytes? = nil, isGiven: Bool
     ) throws(Problem) -> [JWTKey] {
+        guard set.wordCount <= Limits.keySetBytes else {
+            throw Problem(
+                .invalidArgument,
+                "The key set has more than \(Limits.keySetBytes) bytes. Leave out the keys that no "
+                    + "longer sign.")
+        }
         guard let set = JWKSet(set, of: issuer) else {
             throw Problem(.invalidArgument, "The key set \(JWKSet.demand).")
         }

@@ -184,6 +184,7 @@ extension Gateway {
             reportEnd(of: context, status: status, into: &effects)
         }
         ledger.close(context.bill)
+        if !memory.isEmpty { memory.leave(context.exchange) }
     }
 
     @inline(never)

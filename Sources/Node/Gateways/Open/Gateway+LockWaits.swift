@@ -26,7 +26,7 @@ extension Gateway {
         let (context, client) = (exchange.context, exchange.context.exchange)
         let fresh = newOpenID(at: work.anchor, context, at: now)
         guard !exchange.isExpired,
-            lockWaits.admit(.client(client), of: fresh.caller, byteCount: context.bodyBytes)
+            lockWaits.admit(.client(client), of: fresh.caller, byteCount: heldBytes(of: context))
         else {
             let refusal = exchange.isExpired ? .deadlineExceeded : LockWaits.noRoom
             return proceed(handle, with: refusing(refusal), at: now, into: &effects)

@@ -39,7 +39,7 @@ extension Gateway {
         {
             call.writable = context.caller?.writableRanges
         }
-        lockWaits.limit(&call, of: .client(context.exchange), byteCount: context.bodyBytes)
+        lockWaits.limit(&call, of: .client(context.exchange), byteCount: heldBytes(of: context))
         request.commands = [.open(.call(call))]
         // An earlier program would refuse a cursor that names its transaction.
         if !routing.levels.hasStore(below: .release5) { request.answer.transaction = call.id }

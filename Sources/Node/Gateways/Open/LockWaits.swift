@@ -1,8 +1,8 @@
 /// The requests of one gateway that wait for the locks of open transactions, and their bytes.
 ///
-/// A body stays in memory until its response. History without a limit: (1) large puts wait for a
-/// key, and use up the memory for requests, (2) the node reads no further body, (3) the holder
-/// cannot send its put, and expires.
+/// A body and its operations stay in memory until the response. History without a limit: (1) large
+/// puts wait for a key, and use up the memory for requests, (2) the node reads no further body, (3)
+/// the holder cannot send its put, and expires.
 ///
 /// An ordinary write comes here when a leader has returned it. It gets a ticket, with which it may
 /// wait, and by which the next leader knows its place. A large step comes here before it is sent,
@@ -74,6 +74,8 @@ struct LockWaits: Sendable {
 
     // Hot path: every response.
     var isIdle: Bool { entries.isEmpty && !isClosed }
+
+    var count: Int { entries.count }
 
     /// Returns false if the request may not wait.
     mutating func admit(_ waiter: Waiter, of caller: Headroom.Caller, byteCount: Int) -> Bool {

@@ -91,6 +91,8 @@ package struct CommandExchange: Sendable {
     private(set) var region = GroupID.first
     /// Every command has its outcome, and the answer is written in a later turn.
     var answer: [Outcome]?
+    /// Saves a batch of reads from searching for a write before each of its runs.
+    var knownLastWrite: Int?
 
     /// The shard has been told to give up; its reply ends the request.
     package var isExpired = false
@@ -163,7 +165,7 @@ package struct CommandExchange: Sendable {
     }
 }
 
-/// A request that waits for the host: metrics, failpoints, stores, tokens or its JWT.
+/// A request that waits for the host (metrics, failpoints, stores, tokens, its JWT), or for memory.
 package struct ScrapeExchange: Sendable {
     package typealias Handle = Slab<ScrapeExchange>.Handle
 
@@ -175,6 +177,8 @@ package struct ScrapeExchange: Sendable {
         indirect case token(TokenQuestion)
         /// The request is not admitted yet, and has a place in `WaitingJWTs`.
         indirect case signIn(LargeTransaction.Parsed)
+        /// The request is not admitted yet, and has a place in `OperationMemory`.
+        indirect case memory(Request, arrival: Now)
 
         /// The problem to report when the deadline passes.
         var expired: Problem {

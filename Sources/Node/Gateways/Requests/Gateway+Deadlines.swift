@@ -41,7 +41,7 @@ extension Gateway {
     /// Whether every request has its answer.
     package var isIdle: Bool {
         requests.isEmpty && streams.isEmpty && !isWatching && backups.isEmpty
-            && !isCoordinating && ledger.entries.isEmpty
+            && !isCoordinating && ledger.entries.isEmpty && memory.isEmpty
     }
 
     // Hot path: nearly every request has the default, and `Duration` counts in 128 bits.
@@ -87,6 +87,8 @@ extension Gateway {
                 if case .signIn(let request) = exchange.question {
                     waitingJWTs.remove(handle.number)
                     deny(request, context, problem, at: now, into: &effects)
+                } else if case .memory(let request, _) = exchange.question {
+                    refuseForMemory(request, context, at: now, into: &effects)
                 } else if context.route == .restore {
                     failJob(context.exchange, problem, at: now, into: &effects)
                 } else {

@@ -1,4 +1,5 @@
 /// Takes the results of the work that a gateway has left to another thread (`GatewayTask`).
+internal import API
 internal import Base
 internal import Messages
 internal import Transactions
@@ -9,6 +10,8 @@ enum TaskResult: Sendable {
     case cut(CommitPlan?, CommandExchange.Handle)
     case encoded(LargeEvents)
     case responded(EncodedResponse)
+    /// A request that has waited for memory.
+    case parsed(LargeTransaction.Parsed, ExchangeID, ScrapeToken)
 }
 
 extension Gateway {
@@ -20,6 +23,8 @@ extension Gateway {
             if requests.contains(handle) { beginCommit(plan, of: handle, at: now, into: &effects) }
         case .encoded(let events): receive(events)
         case .responded(let encoded): send(encoded, at: now, into: &effects)
+        case .parsed(let parsed, let client, let ticket):
+            begin(admitted: parsed, client, ticket, at: now, into: &effects)
         case nil: invariant(false, "a gateway gets the results of its own tasks")
         }
     }

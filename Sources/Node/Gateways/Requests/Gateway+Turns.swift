@@ -28,6 +28,9 @@ extension Gateway {
         exchange.isCutShort = endsRequest
         if exchange.isExpired { exchange.batch.abandon(.deadlineExceeded) }
         if endsRequest { exchange.batch.abandon(.noLeader) }
+        if exchange.batch.outcomes.count < exchange.request.commands.count {
+            keepResults(outcomes, of: &exchange)
+        }
         if let run = exchange.batch.nextRun() {
             exchange.worker = nil
             send(run, of: requests.add(exchange), at: now, into: &effects)

@@ -21,6 +21,8 @@ package struct LargeTransaction: Sendable {
         let arrival: Now
         /// Whether `plan` has been computed.
         var isPlanned = true
+        /// The request, which may have to wait unparsed; nil once it has its memory.
+        var source: Request?
     }
 
     let request: Request
@@ -42,7 +44,7 @@ package struct LargeTransaction: Sendable {
         return Parsed(
             method: request.method, sender: request.sender, headers: request.headers,
             bodyBytes: request.body?.count ?? 0,
-            routed: routed, plan: plan, arrival: arrival)
+            routed: routed, plan: plan, arrival: arrival, source: request)
     }
 }
 
@@ -63,6 +65,12 @@ extension Gateway {
             exchange: exchange, method: parsed.method, route: routed.route,
             requestID: routed.requestID, startedAt: parsed.arrival.instant,
             bodyBytes: parsed.bodyBytes)
+        if let request = parsed.source,
+            !takeMemory(
+                for: request, routed, context, since: parsed.arrival, at: now, into: &effects)
+        {
+            return
+        }
         let permitted = admit(
             routed, context, from: parsed.sender, parsed.headers, at: now,
             into: &effects)

@@ -29,6 +29,9 @@ package struct OpenRequests: Sendable {
     /// The number of requests, including the parts of runs that span regions.
     package var count: Int { exchanges.count + scrapes.count }
 
+    /// The number of requests that have a client.
+    var clientCount: Int { places.count }
+
     package var isEmpty: Bool { count == 0 }
 
     /// Finds the request of a client; nil if it has been answered.
@@ -100,6 +103,8 @@ package struct OpenRequests: Sendable {
         note(scrape.deadline)
         return handle
     }
+
+    subscript(scrape handle: ScrapeExchange.Handle) -> ScrapeExchange? { scrapes[handle] }
 
     /// Ends a request for the host; nil if it has ended before.
     package mutating func remove(scrape handle: ScrapeExchange.Handle) -> ScrapeExchange? {

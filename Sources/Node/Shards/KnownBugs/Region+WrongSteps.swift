@@ -54,7 +54,7 @@ extension Region {
         if has(.withdrawnDeleteKeepsRange),
             case .raw(.deleteRange)? = shard.work.writes[write]?.command
         {
-            shard.work.writes.remove(write)
+            _ = shard.work.remove(write)
         }
     }
 

@@ -8,6 +8,8 @@ internal import Transactions
 
 package struct CoreWork: Sendable {
     package var writes = Slab<WriteTask>()
+    /// The sum of their `heldBytes`.
+    var heldBytes = 0
     var latches: Latches
     var groups = WriteGroups()
     var pauses = GroupPauses()

@@ -11,6 +11,7 @@ extension Shard {
     package var heldResource: String? {
         if !state.requests.isEmpty { return "\(state.requests.count) requests" }
         if !state.work.writes.isEmpty { return "\(state.work.writes.count) writes" }
+        if state.work.heldBytes != 0 { return "\(state.work.heldBytes) bytes of writes" }
         // The leader starts searches for old and expired versions by itself; no client waits.
         let clientReads = state.reads.handles.count { handle in
             switch state.reads[handle] {

@@ -313,7 +313,8 @@ package struct Shard {
     private mutating func shareUsage() {
         let step = min(Limits.usageStepBytes, state.settings.unsyncedBytesLimit / 4)
         let admitted = state.disk?.admittedBytes ?? 0
-        let message = state.usage.message(of: table.usage, admittedBytes: admitted, step: step)
+        let message = state.usage.message(
+            of: table.usage, heldBytes: state.work.heldBytes, admittedBytes: admitted, step: step)
         if let message { tellOtherCores(message) }
     }
 

@@ -55,13 +55,14 @@ struct NodeHost: ~Copyable {
 
     init(
         hasFailpoints: Bool = false, store: TestStore = TestStore(),
-        commitLimits: CommitLimits = CommitLimits()
+        commitLimits: CommitLimits = CommitLimits(), memory: MemoryScale = .full
     ) {
         self.store = store
         var generator = SeededGenerator(seed: 1)
-        let info = NodeInfo(
+        var info = NodeInfo(
             version: "1.2.3", revision: "abc", nodeID: "node", store: StoreID(1),
             engine: "memory", memoryBoundBytes: nil, startedAt: now, hasFailpoints: hasFailpoints)
+        info.memory = memory
         let gateway = Gateway(
             address: Self.gatewayAddress, info: info,
             commitLimits: commitLimits, generator: &generator)

@@ -303,7 +303,7 @@ package struct Admission: Sendable {
 
     /// Removes a write, and wakes the writes that waited for it.
     package mutating func leave(_ write: WriteTask.Handle, on work: inout CoreWork) {
-        guard let task = work.writes.remove(write) else { return }
+        guard let task = work.remove(write) else { return }
         if let hold = task.pass.latches { work.release(hold, of: write) }
         if let group = task.pass.group, work.groups.noteLeft(group) {
             work.runnable.append(.group(group, region: task.region))

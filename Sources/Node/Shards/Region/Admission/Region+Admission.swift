@@ -12,10 +12,11 @@ extension Region {
         on shard: inout ShardState
     ) {
         let handle = shard.insert(request, from: requester)
+        let hasMemory = shard.hasMemory(for: request.commands)
         for (index, command) in request.commands.enumerated() {
             let place = CommandPlace(request: handle, index: index)
             proposeIfFull(at: now, on: &shard)
-            if let refusal = refusalAtArrival(of: command, on: shard) {
+            if let refusal = refusalAtArrival(of: command, hasMemory: hasMemory, on: shard) {
                 complete(place, shard.refuse(command, refusal), on: &shard)
                 injectBug(afterRefusing: command, at: place, at: now, on: &shard)
                 continue
@@ -28,23 +29,23 @@ extension Region {
             }
             var task = WriteTask(command, at: place, in: slot, until: request.deadline)
             (task.payer, task.waitsWithoutTicket) = (request.payer, request.lacksTickets)
-            task.hasGrant = request.grant != nil
-            let write = shard.work.writes.insert(consume task)
+            (task.hasGrant, task.heldBytes) = (request.grant != nil, command.heldBytes)
+            let write = shard.work.add(consume task)
             shard.requests[handle]?.commands[index] = .writing(write)
             if letsWait(write, command, at: now, on: &shard) { continue }
             admit(write, command, at: now, on: &shard)
         }
     }
 
-    private mutating func refusalAtArrival(of command: Command, on shard: borrowing ShardState)
-        -> Refusal?
-    {
+    private mutating func refusalAtArrival(
+        of command: Command, hasMemory: Bool, on shard: borrowing ShardState
+    ) -> Refusal? {
         if let failure = shard.failure { return Refusal(failure) }
         guard hasReplica, isServing else { return .noLeader }
         if time.clock.isStanding, case .raw(let raw) = command, raw.timeToLive != nil {
             return .timeUnknown
         }
-        guard hasTooMuchUnsynced(on: shard) else { return nil }
+        guard !hasMemory || hasTooMuchUnsynced(on: shard) else { return nil }
         // These steps store nothing, and one large entry must not stop the time of all regions.
         switch command {
         case .commitStep(.timestamp), .commitStep(.commitTimestamp), .commitStep(.grant),

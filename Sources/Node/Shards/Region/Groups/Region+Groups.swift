@@ -129,6 +129,7 @@ extension Region {
         case .commit(let decision):
             let writes = !decision.writes.isEmpty || isNamed
             guard !isTooMuch(task, on: shard), decision.writes.claims.isEmpty,
+                shard.keepResults(decision.results.byteCount, of: write),
                 case .version(let version) = attempt.stamp(
                     writes: writes, validUntil: decision.validUntil, from: &time, at: now)
             else { return false }

@@ -51,7 +51,9 @@ extension Region {
         }
         let isPrewrite = if case .prewrite = step { true } else { false }
         var decision = decision
-        if isPrewrite, isTooMuch(task, on: shard) {
+        if isPrewrite,
+            isTooMuch(task, on: shard) || !shard.keepResults(decision.outcome.byteCount, of: write)
+        {
             return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
         }
         if case .prewrite(let prewrite) = step {

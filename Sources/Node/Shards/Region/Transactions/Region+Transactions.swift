@@ -187,7 +187,9 @@ extension Region {
         _ decision: TransactionDecision, of write: WriteTask.Handle, _ task: WriteTask,
         at now: Now, on shard: inout ShardState
     ) {
-        if !decision.writes.isEmpty, isTooMuch(task, on: shard) {
+        if !decision.writes.isEmpty,
+            isTooMuch(task, on: shard) || !shard.keepResults(decision.results.byteCount, of: write)
+        {
             return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
         }
         if !isOracle, let hold = task.command.hold, !task.attempt.hasTimestamp,

@@ -79,6 +79,10 @@ extension Region {
         if case .touch = command, isTooMuch(task, on: shard) {
             return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
         }
+        if let current, command.returnsPrevious, !shard.keepResults(current.value.count, of: write)
+        {
+            return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
+        }
         if let refusal = shard.exceeded?.refusal(of: command) {
             return abandon(write, refusal, at: now, on: &shard)
         }

@@ -42,6 +42,8 @@ package struct WriteTask: Sendable {
     var heldKey: Key?
     /// The answer, once decided.
     var outcome: Outcome?
+    /// The memory of its operations and results.
+    var heldBytes = 0
 
     package init(_ command: Command, at place: CommandPlace, in region: Int, until end: Instant) {
         self.region = region

@@ -12,19 +12,21 @@ struct WriteUsage: Equatable, Sendable {
     var applyingBytes = 0
     /// The bytes that the commits of locked transactions will write, as of the last disk check.
     var reservedBytes = 0
+    /// `CoreWork.heldBytes`, which belongs to no region.
+    var heldBytes = 0
 
     static func + (a: Self, b: Self) -> Self {
         Self(
             backlogBytes: a.backlogBytes + b.backlogBytes,
             applyingBytes: a.applyingBytes + b.applyingBytes,
-            reservedBytes: a.reservedBytes + b.reservedBytes)
+            reservedBytes: a.reservedBytes + b.reservedBytes, heldBytes: a.heldBytes + b.heldBytes)
     }
 
     static func - (a: Self, b: Self) -> Self {
         Self(
             backlogBytes: a.backlogBytes - b.backlogBytes,
             applyingBytes: a.applyingBytes - b.applyingBytes,
-            reservedBytes: a.reservedBytes - b.reservedBytes)
+            reservedBytes: a.reservedBytes - b.reservedBytes, heldBytes: a.heldBytes - b.heldBytes)
     }
 }
 
@@ -45,13 +47,15 @@ struct SharedUsage: Sendable {
 
     /// Returns the message for the other cores, if the change has reached `step` bytes.
     mutating func message(
-        of usage: WriteUsage, admittedBytes: Int, step: Int
+        of usage: WriteUsage, heldBytes: Int, admittedBytes: Int, step: Int
     ) -> ShardMessage.Content? {
-        let usage = usage + WriteUsage(reservedBytes: reservedBytes)
+        // Whole steps only, so that a few small writes cause no message.
+        let held = heldBytes - heldBytes % Limits.usageStepBytes
+        let usage = usage + WriteUsage(reservedBytes: reservedBytes, heldBytes: held)
         let (change, admitted) = (usage - told, admittedBytes - admittedTold)
         let largest = max(
-            abs(change.backlogBytes), abs(change.applyingBytes), abs(change.reservedBytes), admitted
-        )
+            abs(change.backlogBytes), abs(change.applyingBytes), abs(change.reservedBytes),
+            abs(change.heldBytes), admitted)
         guard largest >= step || usage != told && usage == WriteUsage() else { return nil }
         (told, admittedTold) = (usage, admittedBytes)
         return .usage(change: change, admittedBytes: admitted)

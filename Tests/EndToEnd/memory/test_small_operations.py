@@ -1,0 +1,108 @@
+"""The smallest operations take far more memory than their text. A small node survives them."""
+
+import contextlib
+import re
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from harness import MIB, WAIT_SECONDS, until
+from heavy_clients import JSON, Crowd
+from test_loads import LEAST_MEBIBYTES, start_three, survive
+
+SYNC = "/v1/debug/failpoints/log.sync"
+OPERATIONS = 10_000
+PATHS = ["/v1/raw/batch", "/v1/batch", "/v1/txn"]
+LONG = pytest.mark.long
+
+
+@contextlib.contextmanager
+def stalled(*nodes):
+    for node in nodes:
+        node.succeed("PUT", SYNC, {"actions": "pause"})
+    try:
+        yield
+    finally:
+        for node in nodes:
+            node.require_running()
+            node.succeed("DELETE", SYNC)
+
+
+def survive_a_stall(crowd, writers, disks):
+    """The disks stall until a node has made writers wait or refused one, or has read them all."""
+
+    def is_saturated():
+        listed = [node.get("/v1/requests?limit=1000")["requests"] for node in crowd.nodes]
+        return crowd.refusals or sum(map(len, listed)) >= len(writers)
+
+    with ThreadPoolExecutor(1) as pool:
+        with stalled(*disks):
+            survival = pool.submit(survive, crowd, writers)
+            until(is_saturated, "all writers have arrived", pause=0.2)
+        survival.result()
+
+
+@pytest.mark.parametrize(
+    ("path", "clients"),
+    [("/v1/raw/batch", 70), *(pytest.param(path, 80, marks=LONG) for path in PATHS[1:])],
+)
+def test_the_largest_lists_wait_for_a_stalled_disk(start_limited, path, clients):
+    node = start_limited(LEAST_MEBIBYTES, "--enable-failpoints")
+    crowd = Crowd(node)
+    writers = [[crowd.small_puts(path, f"{w:x}/", OPERATIONS)] for w in range(clients)]
+    survive_a_stall(crowd, writers, [node])
+    assert len(crowd.counts) == clients
+
+
+@LONG
+def test_a_leader_bounds_the_operations_of_other_nodes(start_limited):
+    nodes = start_three(start_limited, "--enable-failpoints")
+    crowd = Crowd(*nodes)
+    writers = [[crowd.small_puts("/v1/raw/batch", f"{w:x}/", OPERATIONS)] for w in range(90)]
+    survive_a_stall(crowd, writers, nodes)
+    assert len(crowd.counts) == len(writers)
+
+
+def test_writes_whose_clients_have_given_up_still_count(start_limited):
+    node = start_limited(LEAST_MEBIBYTES, "--enable-failpoints")
+    with stalled(node), node.connect() as client:
+        for batch in range(100):
+            deletes = [{"op": "delete", "key": f"{batch:x}/{n:x}"} for n in range(OPERATIONS)]
+            response = client.send("POST", "/v1/raw/batch?timeout_ms=50", {"ops": deletes})
+            assert response.status in (200, 429, 503, 504), response
+    node.succeed("PUT", "/v1/raw/kv/k", b"1")
+
+
+def test_the_most_single_writes_wait_for_a_stalled_disk(start_limited, tmp_path):
+    node = start_limited(LEAST_MEBIBYTES, "--enable-failpoints")
+    count = 100_000
+    load = ["h2load", f"-n{count}", "-c900", "-m100", "-H:method: DELETE"]
+    url = f"{node.url}/v1/raw/kv/k?timeout_ms=300000"
+    with contextlib.ExitStack() as ending:
+        with stalled(node):
+            command = [*load, f"--log-file={tmp_path}/log", url]
+            clients = ending.enter_context(subprocess.Popen(command, stdout=subprocess.DEVNULL))
+            ending.callback(clients.kill)
+            until(lambda: node.send("DELETE", "/v1/raw/kv/k?timeout_ms=50").status == 429, "a 429")
+        assert clients.wait(WAIT_SECONDS) == 0
+    statuses = re.findall(r"\t(\S+)\t", (tmp_path / "log").read_text())
+    assert len(statuses) == count and set(statuses) == {"200", "429"}
+
+
+@pytest.mark.parametrize(
+    ("path", "frame", "element"),
+    [
+        ("/v1/query", '{"where":[{"column":"a","op":"in","values":[%s]}]}', '"1"'),
+        ("/v1/query", '{"group_by":[%s]}', '""'),
+        ("/v1/raw/batch", '{"ops":[%s]}', "{}"),
+        ("/v1/txn", '{"then":[%s]}', "1"),
+    ],
+)
+def test_the_longest_lists_are_refused_before_they_are_copied(start_limited, path, frame, element):
+    node = start_limited(LEAST_MEBIBYTES)
+    before = node.peak_mebibytes
+    for count in (16 * MIB - 100) // (len(element) + 1), 1_000_000:
+        response = node.send("POST", path, frame % ",".join([element] * count), JSON)
+        assert response.status in (400, 413), response
+    # The store may take 334 MiB.
+    assert node.peak_mebibytes - before < 128
