@@ -110,6 +110,12 @@ add(
     .target(name: "CHugePages"),
     .target(name: "CArguments"),
     .target(name: "CProfiler"),
+    // Counts two calls of the whole program. Without a frame, each wrapper has two instructions.
+    .target(
+        name: "CStepWork", cSettings: [.unsafeFlags(["-momit-leaf-frame-pointer"])],
+        linkerSettings: [
+            .unsafeFlags(["-Xlinker", "--wrap=swift_release", "-Xlinker", "--wrap=malloc"])
+        ]),
     .target(name: "CSealing", linkerSettings: [.linkedLibrary("crypto")]),
     .target(name: "CSignatures", linkerSettings: [.linkedLibrary("crypto")]),
     // What RocksDB's C interface lacks. It calls CSealing, which RocksStorage links too.
@@ -193,7 +199,7 @@ add(
         "Runtime",
         [
             "Settings", "Terminal", "ClusterAdmin", "Peers", "RocksStorage", "HTTP", "JOSE",
-            "CMalloc", "CProfiler", log, collections, nio("NIOCore"), nio("NIOPosix"),
+            "CMalloc", "CProfiler", "CStepWork", log, collections, nio("NIOCore"), nio("NIOPosix"),
         ]),
 )
 

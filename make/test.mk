@@ -171,8 +171,8 @@ test-many-cores: setup-test $(BUILT_PROGRAM) ## the tests of limits on nodes wit
 	MARTLET_TEST_CORES=63 .venv/bin/pytest --quiet -m 'not long' \
 	    $(addprefix $(SUITES)/,$(LIMIT_TESTS)) $(if $(CASE),-k '$(CASE)')
 
-# No request around a limit may cause an election, or keep an event loop from its sockets for 50 ms.
-# That needs a machine that does nothing else.
+# No request around a limit may cause an election, or a step of an event loop without a bound.
+# Other load could cause elections, so no stage runs beside it.
 test-stalls: setup-test $(BUILT_PROGRAM)
 	$(call pytest,.venv,endurance,long) --ignore $(SUITES)/endurance/test_instructions.py
 

@@ -13,6 +13,9 @@ extension Metric {
     package static let loopLongestBusy = Metric(
         "martlet_loop_longest_busy_seconds", .gauge,
         help: "The longest CPU time of an event loop between two polls, since the start.")
+    package static let loopLargestStep = Metric(
+        "martlet_loop_largest_step_work", .gauge,
+        help: "The most counted work in one step of an event loop, since the start.")
     package static let spansExported = Metric(
         "martlet_spans_exported_total", .counter, help: "Spans that the collector has accepted.")
     package static let spansDropped = Metric(
@@ -22,6 +25,7 @@ extension Metric {
     )
 
     static let eventsAndTraces = [
-        events, eventsDropped, loopStalls, loopLongestBusy, spansExported, spansDropped,
+        events, eventsDropped, loopStalls, loopLongestBusy, loopLargestStep, spansExported,
+        spansDropped,
     ]
 }

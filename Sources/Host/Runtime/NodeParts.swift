@@ -135,7 +135,7 @@ struct NodeParts {
             index: index, loop: loop,
             front: Front(
                 loop: loop, settings: front, names: RequestNames(generator: &generator),
-                slice: TimeSlice(clock: Clocks.monotonic), logger: logger),
+                slice: TimeSlice(clock: StepWork.endStep), logger: logger),
             gateway: Gateway(
                 address: UnitAddress(core: index, unit: .gateway),
                 cores: services.coreCount, info: info, tokens: tokens, feedLimits: info.memory.feed,

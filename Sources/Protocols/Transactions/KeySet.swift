@@ -1,16 +1,24 @@
-/// Keys and ranges in order, so that two sets are compared with binary searches.
+/// Keys and ranges in order, so that two sets are compared with binary searches. A large set
+/// also has a `KeyFilter`, which saves most of them.
 package import Base
 
-package struct KeySet: Hashable, Sendable {
+package struct KeySet: Equatable, Sendable {
     /// Ascending; a key may occur twice.
     package let keys: [Key]
     /// Ascending and disjoint; none is empty.
     package let ranges: [KeyRange]
+    /// nil for few keys.
+    private let filter: KeyFilter?
 
     // Hot path: every versioned write. Most have one key, and need no copy.
     package init(_ footprint: Transaction.Footprint) {
         keys = footprint.keys.count > 1 ? footprint.keys.sorted() : footprint.keys
         ranges = footprint.ranges.isEmpty ? [] : Self.merge(footprint.ranges)
+        filter = keys.count > KeyFilter.keysSearched ? KeyFilter(keys) : nil
+    }
+
+    package static func == (a: KeySet, b: KeySet) -> Bool {
+        a.keys == b.keys && a.ranges == b.ranges
     }
 
     package var count: Int { keys.count + ranges.count }
@@ -34,23 +42,16 @@ package struct KeySet: Hashable, Sendable {
         guard count <= other.count else { return other.overlaps(self) }
         guard count == 1 || !precedes(other) && !other.precedes(self) else { return false }
         if ranges.contains(where: other.overlaps) { return true }
-        guard count > 1, count * Self.stepsOfSearch > other.count else {
-            return keys.contains { other.contains($0) }
+        guard let theirs = other.filter else { return keys.contains { other.contains($0) } }
+        if !other.ranges.isEmpty {
+            // The shorter list is searched in the longer one.
+            if keys.count < other.ranges.count { return keys.contains { other.contains($0) } }
+            if other.ranges.contains(where: overlaps) { return true }
         }
-        return sharesKey(with: other) || other.ranges.contains(where: overlaps)
-    }
-
-    /// About the comparisons of one binary search. Sets that differ less in size are merged.
-    private static let stepsOfSearch = 8
-
-    private func sharesKey(with other: KeySet) -> Bool {
-        var (own, others) = (0, 0)
-        while own < keys.count, others < other.keys.count {
-            let order = compareBytes(keys[own].bytes, other.keys[others].bytes)
-            if order == 0 { return true }
-            if order < 0 { own += 1 } else { others += 1 }
+        guard let filter else {
+            return keys.contains { theirs.mayContain($0) && other.contains($0) }
         }
-        return false
+        return theirs.sharesKey(with: filter) { other.contains(keys[$0]) }
     }
 
     /// Whether all its keys are below all keys of the other set.

@@ -34,6 +34,7 @@ PARTS = {
     "distance": ("bench/distance.py", 28),
     "locks": ("bench/locks.py", 7),
     "failover": ("bench/failover.py", 2),
+    "turns": ("bench/turns.py", 6),
     "tls": ("bench/tls.py", 2),
     "tokens": ("bench/tokens.py", 4),
     "tenants": ("bench/tenants.py", 12),

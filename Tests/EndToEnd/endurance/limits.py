@@ -16,7 +16,7 @@ from random import Random
 
 import limit_cases
 from harness import CORES, WAIT_SECONDS, Cluster, Failure, patience, require, until
-from harness.busy import require_short_turns
+from harness.busy import require_bounded_work
 
 # Several election timeouts: the other stores would long have given this one up.
 LIVEZ_SECONDS = patience(5)
@@ -146,16 +146,16 @@ def watch_liveness(node, stop, seconds):
 def run_cases(trial, cases, watchers):
     elections = Elections(trial.nodes)
     transfer = {"then": [limit_cases.put(limit_cases.draft(number)) for number in (0, 1)]}
-    # The cases that have raised the longest turn of a node.
-    turns = {}
+    # The cases that have raised the largest step of a node.
+    steps = {}
 
-    def measure_turns(cause):
-        before = {node: node.busy.longest for node in trial.nodes}
+    def measure_steps(cause):
+        before = {node: node.busy.largest_work for node in trial.nodes}
         raised = [node for node in trial.nodes if node.busy.measure() > before[node]]
-        turns[cause] = max((node.busy.longest for node in raised), default=0)
+        steps[cause] = max((node.busy.largest_work for node in raised), default=0)
 
     if trial.is_strict:
-        measure_turns("the preparation")
+        measure_steps("the preparation")
     for case in cases:
         began = time.monotonic()
         print(f"  {case.__name__}", end="", flush=True)
@@ -171,16 +171,16 @@ def run_cases(trial, cases, watchers):
                 watcher.result()
         if trial.is_strict:
             elections.require_none()
-            measure_turns(case.__name__)
+            measure_steps(case.__name__)
     until(lambda: not trial.expect(None, "GET", "/v1/locks").json()["locks"], "the last lock")
     if trial.is_strict:
         elections.require_none()
-        measure_turns("the release of the last locks")
-        require_short_turns(turns)
+        measure_steps("the release of the last locks")
+        require_bounded_work(steps)
 
 
 def run(seed, names, is_strict=True):
-    """Unless it is strict, a run allows long turns and elections, and waits for their end."""
+    """Unless it is strict, a run allows large steps and elections, and waits for their end."""
     cases = [case for case in limit_cases.CASES if not names or case.__name__ in names]
     Random(seed).shuffle(cases)
     options = [*CORES, "--cache-size", "256MiB"]

@@ -1,71 +1,48 @@
 """The largest commits in one phase stall no event loop, alone or together."""
 
-import json
-from concurrent.futures import ThreadPoolExecutor
-from random import Random
+import contextlib
 
 import pytest
-from declared import EMAIL, declare
-from harness.busy import require_short_turns
-from open_txns import Txn, ok, put
+from bulk_commits import ROWS, WAIT, all_lists, expiring_rows, keys, long_keys, run
+from harness import Client, encode, until
+from harness.busy import require_bounded_steps
+from open_txns import ok, put
 
 pytestmark = pytest.mark.long
 
-ROWS = 10_000
-WAIT = "timeout_ms=300000"
-
-
-def keys(client, width, salt=0):
-    """They are unsorted, differ only at their ends, and lie between those of other clients."""
-    numbers = Random(client).sample(range(ROWS), ROWS)
-    return [f"{number:05}/{client:02}/{salt}".rjust(width, "k") for number in numbers]
-
-
-def send_commit(node, writes, headers=None):
-    body = {"read_version": node.get("/v1/version")["version"], "ops": writes}
-    return node.send("POST", f"/v1/commit?{WAIT}", body, headers or {})
-
-
-def long_keys(cluster, node, client):
-    return send_commit(node, [put(key) for key in keys(client, 300)])
-
-
-def expiring_rows(cluster, node, client):
-    value = json.dumps({"email": "x" * 60})
-    puts = [put(key, value) | {"ttl_seconds": 600} for key in keys(client, 50)]
-    return send_commit(node, puts, {"Idempotency-Key": f"{client}"})
-
-
-def all_lists(cluster, node, client):
-    locked, compared, read = (keys(client, 140, salt)[: ROWS // 2] for salt in range(3))
-    txn = Txn(cluster, *map(put, locked), node=node)
-    body = {
-        "read_version": node.get("/v1/version")["version"],
-        "compare": [{"key": key, "exists": False} for key in compared],
-        "read_keys": [{"key": key} for key in read],
-    }
-    return txn.commit(body, timeout_ms=300_000)
+JSON = {"Content-Type": "application/json"}
+UNSYNCED = "martlet_store_unsynced_bytes"
 
 
 @pytest.mark.parametrize("clients", [1, 12])
 @pytest.mark.parametrize("commit", [long_keys, expiring_rows, all_lists])
 def test_the_largest_bulk_commits(new_cluster, commit, clients):
     cluster = new_cluster(3, options=[])
-    cluster.configure(balance=False)
-    cluster.split("l", "kv")
-    first, leader, gateway = cluster.serving()
-    if commit is expiring_rows:
-        declare(first, EMAIL | {"prefix": "k"})
-    cluster.transfer_leader("1", first.id)
-    cluster.transfer_leader(cluster.region_of("k", "kv")["region_id"], leader.id)
-    # The index of changes is written only while somebody watches.
-    first.send("GET", "/v1/changes?prefix=k&wait_seconds=0")
-    with ThreadPoolExecutor(clients) as pool:
-        for response in pool.map(
-            lambda client: commit(cluster, gateway, client), range(clients)
-        ):
-            ok(response)
+    gateway = run(cluster, commit, clients)
     rows = ROWS // 2 if commit is all_lists else ROWS
     assert gateway.get("/v1/count?prefix=k")["count"] == clients * rows
     assert gateway.metric("martlet_txn_two_phase_total") < clients
-    require_short_turns({repr(node): node.busy.measure() for node in cluster.serving()})
+    require_bounded_steps(*cluster.serving())
+
+
+@pytest.mark.parametrize("is_blind", [True, False])
+def test_a_crowd_of_large_transactions_waits_for_the_disk(start, is_blind):
+    """Each of them, and then a bulk commit, is compared with all earlier ones."""
+    node, clients = start("--enable-failpoints"), 200
+    compare = [] if is_blind else [{"key": "shared", "exists": False}]
+    bodies = [
+        ("/v1/txn", {"compare": compare, "then": list(map(put, keys(client, 0)[:999]))})
+        for client in range(clients)
+    ]
+    version = node.get("/v1/version")["version"]
+    bodies.append(("/v1/commit", {"read_version": version, "ops": list(map(put, keys(0, 0, 1)))}))
+    ok(node.send("PUT", "/v1/debug/failpoints/log.sync", {"actions": "pause"}))
+    with contextlib.ExitStack() as closing:
+        links = [closing.enter_context(Client(node.url)).connection for _ in bodies]
+        for link, (path, body) in zip(links, bodies, strict=True):
+            before = node.metric(UNSYNCED)
+            link.request("POST", f"{path}?{WAIT}", encode(body), JSON)
+            until(lambda least=before: node.metric(UNSYNCED) > least, "the write is decided")
+        ok(node.send("DELETE", "/v1/debug/failpoints/log.sync"))
+        assert {link.getresponse().status for link in links} == {200}
+    require_bounded_steps(node)

@@ -11,7 +11,7 @@ import subprocess
 
 import pytest
 from harness import WAIT_SECONDS
-from harness.busy import require_short_turns
+from harness.busy import require_bounded_steps
 from lockstep import DATA, END_STREAM, HEADERS, RESET, SETTINGS, frame, request_frames
 
 pytestmark = pytest.mark.long
@@ -28,7 +28,7 @@ def connected(node):
             links.enter_context(socket.create_connection(("127.0.0.1", node.port), WAIT_SECONDS))
             for _ in range(CLIENTS)
         ]
-    require_short_turns({"the burst": node.busy.measure()})
+    require_bounded_steps(node)
 
 
 def stored(node, client):

@@ -9,7 +9,7 @@ import greed
 import pytest
 from admin import Admin, right
 from harness import MIB, ROOT, Client, target, until
-from harness.busy import require_short_turns
+from harness.busy import require_bounded_steps
 from open_txns import background, lock, ok, put
 from operations import OPERATIONS
 
@@ -137,7 +137,7 @@ def test_others_are_served_and_no_loop_stalls(name, start, issuer):
     node = start()
     run(name, node, issuer)
     node.succeed("GET", "/v1/version")
-    require_short_turns({name: node.busy.measure()})
+    require_bounded_steps(node)
 
 
 def test_each_operation_of_a_user_has_a_row():

@@ -2,7 +2,7 @@
 
 import pytest
 from harness import MIB
-from harness.busy import require_short_turns
+from harness.busy import require_bounded_steps
 from open_txns import ok
 
 pytestmark = pytest.mark.long
@@ -24,4 +24,4 @@ def test_control_characters_in_json(name, start):
     for base in ("/v1", "/v1/raw"):
         ok(node.send("PUT", f"{base}/kv/k", ZEROS))
     assert ok(node.send(*READS[name])).text.count("\\u0000") == len(ZEROS)
-    require_short_turns({name: node.busy.measure()})
+    require_bounded_steps(node)

@@ -1,4 +1,8 @@
-"""The longest CPU time for which an event loop of a node has not polled its sockets."""
+"""How long the event loops of a node have kept their sockets waiting.
+
+Tests judge the counted work of the largest step, which does not depend on the machine's speed. The
+CPU time of the longest turn does, so it is only reported.
+"""
 
 import contextlib
 import http.client
@@ -9,6 +13,9 @@ from pathlib import Path
 from .settings import WAIT_SECONDS, require
 
 GAUGE = "martlet_loop_longest_busy_seconds"
+WORK_GAUGE = "martlet_loop_largest_step_work"
+# The largest legal requests need half of it in one step of a release build.
+STEP_WORK_MAX = 2_000_000
 # make/stages/level.py reports the tests above the same limit.
 BUSY_SECONDS_MAX = 0.05
 # A test may leave its node unable to answer, and must not wait for that.
@@ -16,7 +23,7 @@ GLANCE_SECONDS = 1
 
 
 class BusyTime:
-    """Follows the gauge of one node through its restarts."""
+    """Follows both gauges of one node through its restarts."""
 
     # Takes each increase, in seconds. Benchmarks and scripts have none, and `glance` does nothing.
     listener = None
@@ -24,18 +31,19 @@ class BusyTime:
     def __init__(self, node):
         self.node = node
         self.longest = 0
+        self.largest_work = 0
 
     def glance(self):
-        """Reads the gauge if the node has it and answers at once."""
+        """Reads the gauges if the node answers at once."""
         if BusyTime.listener:
             with contextlib.suppress(OSError, http.client.HTTPException):
                 if self.can_answer() and not self.is_exempt():
                     self.read(GLANCE_SECONDS)
 
     def measure(self):
-        """Reads the gauge for a verdict, which must not pass for lack of a value."""
-        require(self.is_exempt() or self.read(WAIT_SECONDS), f"{self.node} has not shown {GAUGE}")
-        return self.longest
+        """Returns the work of the largest step. A verdict must not pass for lack of a value."""
+        require(self.read(WAIT_SECONDS), f"{self.node} has not shown {WORK_GAUGE}")
+        return self.largest_work
 
     def can_answer(self):
         node = self.node
@@ -47,6 +55,7 @@ class BusyTime:
         return state not in "TZ" and bool(self.secret() or not (node.data / "TOKENS").exists())
 
     def is_exempt(self):
+        """Whether its times mean nothing. Its work still counts."""
         node = self.node
         return (
             node.is_slowed
@@ -60,7 +69,7 @@ class BusyTime:
         return self.node.secret or file.exists() and file.read_text().strip()
 
     def read(self, timeout):
-        """Returns whether the response had the gauge."""
+        """Returns whether the response had the gauge of the work."""
         address = "127.0.0.1", self.node.port
         if self.node.url.startswith("https"):
             # Tests give their own nodes self-signed and expired certificates.
@@ -72,19 +81,29 @@ class BusyTime:
         headers = {"Authorization": f"Bearer {secret}"} if (secret := self.secret()) else {}
         with contextlib.closing(connection):
             connection.request("GET", "/metrics", headers=headers)
-            found = re.search(rf"(?m)^{GAUGE} (\S+)$", connection.getresponse().read().decode())
-        if found and float(found[1]) > self.longest:
-            self.longest = float(found[1])
+            text = connection.getresponse().read().decode()
+        seconds, work = (re.search(rf"(?m)^{name} (\S+)$", text) for name in (GAUGE, WORK_GAUGE))
+        if seconds and float(seconds[1]) > self.longest and not self.is_exempt():
+            self.longest = float(seconds[1])
             if BusyTime.listener:
                 BusyTime.listener(self.longest)
-        return bool(found)
+        if work:
+            self.largest_work = max(self.largest_work, int(work[1]))
+        return bool(work)
 
 
-def require_short_turns(seconds_by_cause):
-    """Fails with all causes above the limit."""
-    long = [
-        f"{seconds * 1000:.0f} ms in {cause}"
-        for cause, seconds in seconds_by_cause.items()
-        if seconds > BUSY_SECONDS_MAX
+def require_bounded_work(work_by_cause):
+    """Fails with all causes whose result of `measure` is above the limit."""
+    large = [
+        f"{work:,} in {cause}" for cause, work in work_by_cause.items() if work > STEP_WORK_MAX
     ]
-    require(not long, f"an event loop has not polled for {', '.join(long)}")
+    require(
+        not large,
+        f"one step of an event loop has done more than {STEP_WORK_MAX:,} units of work: "
+        f"{', '.join(large)}. Divide that step, or move it to a thread; see docs/dev/checks.md.",
+    )
+
+
+def require_bounded_steps(*nodes):
+    """Judges all steps since the start of these nodes, which have to run."""
+    require_bounded_work({repr(node): node.busy.measure() for node in nodes})

@@ -27,7 +27,7 @@ import pytest
 import workloads
 from admin import right
 from harness import CORES, WAIT_SECONDS, Cluster, Programs, require
-from harness.busy import require_short_turns
+from harness.busy import require_bounded_work
 from harness.network import Network
 from loads import Ballast
 from servers import Server, private_folder
@@ -270,7 +270,7 @@ def test_all_parts_together(tmp_path: Path, issuer: Issuer) -> None:
         moments = {"busy": lasting_keys(db, soak.busy_version), "last": lasting_keys(db)}
         soak.check(cluster, sql)
         soak.archive.await_present()
-        turns = {f"the load on {node}": node.busy.measure() for node in cluster}
+        steps = {f"the load on {node}": node.busy.measure() for node in cluster}
     with contextlib.closing(programs):
         programs.run("martlet", "archive", "verify", *soak.archive.place)
     for name, at in ("busy", ["--at", soak.busy_version]), ("last", []):
@@ -288,7 +288,7 @@ def test_all_parts_together(tmp_path: Path, issuer: Issuer) -> None:
                 soak.check_indexes(cluster, is_final=False)
             else:
                 soak.check(cluster, sql)
-            turns[f"the {name} restore"] = max(node.busy.measure() for node in cluster)
+            steps[f"the {name} restore"] = max(node.busy.measure() for node in cluster)
         print(f"The {name} moment is restored, with {len(moments[name])} keys.")
     # Faults disturb the rates and times, and pgbench's history makes the data grow.
     report.require_flat(MINUTES, [endurance.MEMORY])
@@ -298,4 +298,4 @@ def test_all_parts_together(tmp_path: Path, issuer: Issuer) -> None:
         require(not flatness.has_grown(memory, endurance.MEMORY.share), "the memory creeps up")
     oldest = max(report.series[endurance.HISTORY])
     require(oldest < HISTORY_SECONDS + HOLD_SECONDS, f"the cleanup has kept {oldest:.0f} s")
-    require_short_turns(turns)
+    require_bounded_work(steps)

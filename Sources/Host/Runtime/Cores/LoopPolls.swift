@@ -1,4 +1,5 @@
-/// Tells a core when its event loop polls, and measures the processor time between two polls.
+/// Tells a core when its event loop polls, and measures the processor time between two polls and
+/// the work of the steps between them.
 ///
 /// A core with work left gets a byte through a pipe that the loop watches, so it continues after
 /// the poll and without a pause. History with a timer instead: (1) the core pauses for 20 µs, (2)
@@ -17,6 +18,8 @@ final class LoopPolls: ChannelInboundHandler, @unchecked Sendable {
     private static let resolution = TimeAmount.milliseconds(1)
 
     let longestBusyNanoseconds = Atomic<UInt64>(0)
+    /// In the units of `StepWork`.
+    let largestStepWork = Atomic<UInt64>(0)
     /// nil while the pipe is not open.
     private var core: Core?
     private var writingEnd: CInt = -1
@@ -33,6 +36,8 @@ final class LoopPolls: ChannelInboundHandler, @unchecked Sendable {
         let bootstrap = NIOPipeBootstrap(group: core.loop).channelInitializer { [ends] channel in
             (self.core, self.writingEnd) = (core, ends[1])
             self.processorNanoseconds = Clocks.threadNanoseconds()
+            // Clients do not wait for the work of the start.
+            _ = StepWork.takeLargest()
             return channel.pipeline.addHandler(self)
         }
         _ = try await bootstrap.takingOwnershipOfDescriptor(input: ends[0]).get()
@@ -40,6 +45,11 @@ final class LoopPolls: ChannelInboundHandler, @unchecked Sendable {
 
     fileprivate func willPoll(at now: NIODeadline) {
         guard let core else { return }
+        let work = StepWork.takeLargest()
+        // Only this thread writes the value.
+        if work > largestStepWork.load(ordering: .relaxed) {
+            largestStepWork.store(work, ordering: .relaxed)
+        }
         if now >= readAt + Self.resolution {
             let before = exchange(&processorNanoseconds, with: Clocks.threadNanoseconds())
             longestBusyNanoseconds.max(

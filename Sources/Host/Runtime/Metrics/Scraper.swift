@@ -81,6 +81,8 @@ struct Scraper: Sendable {
         diagnosis.measure(into: &scrape)
         let busy = switchboard.all.map { $0.polls.longestBusyNanoseconds.load(ordering: .relaxed) }
         scrape.add(.loopLongestBusy, real: Double(busy.max() ?? 0) / 1e9)
+        let steps = switchboard.all.map { $0.polls.largestStepWork.load(ordering: .relaxed) }
+        scrape.add(.loopLargestStep, steps.max() ?? 0)
         scrape.add(.logLinesDropped, logLinesDropped())
         scrape.add(.failpointsSet, UInt64(failpoints.setCount))
         scrape.add(.buildInfo, 1, [build.version, build.revision, build.swift])
