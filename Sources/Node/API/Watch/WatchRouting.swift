@@ -41,9 +41,11 @@ package struct WatchRequest: Hashable, Sendable {
         self.format = format
     }
 
-    /// What the watch needs from its feed, which may be more than its client gets.
-    package var detail: ChangeDetail {
-        matching == nil ? format.detail : ChangeDetail(hasValues: true, hasPrevious: true)
+    /// What a feed has to read so that `matching` can be judged. The client may get less.
+    package var detailForMatching: ChangeDetail {
+        var detail = ChangeDetail(hasValues: true, hasPrevious: true)
+        detail.isOptional = detail != format.detail
+        return detail
     }
 
     /// The request for a page of the initial entries.

@@ -129,7 +129,9 @@ extension ChangeFeed {
                 return nextDeadline = min(nextDeadline, turn.now)
             }
             if groups[number]?.round?.isOversize == true {
-                if halve(number, in: &turn) { return }
+                // Watches that only do without their optional detail are not worth more rounds.
+                let isOptional = groups[number]?.members.detail.isOptional == true
+                if !isOptional, halve(number, in: &turn) { return }
                 let version = through.successor
                 return fail(number, below: version, .commitTooLarge(version), in: &turn)
             }

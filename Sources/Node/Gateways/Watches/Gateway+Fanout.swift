@@ -58,7 +58,9 @@ extension Gateway {
     private mutating func isOfNoUse(
         _ fanout: Fanout, to exchange: ExchangeID, in slot: Int?, within budget: inout StepBudget
     ) -> Bool {
-        guard let slot, let query = watches[slot: slot]?.request.matching else { return false }
+        guard let slot, watches[slot: slot]?.isJudging == true,
+            let query = watches[slot: slot]?.request.matching
+        else { return false }
         let cost = fanout.byteCount + Limits.bytesPerJudgement
         let sum = (watches[slot: slot]?.judgedBytes ?? 0) + cost
         var isSkipped = false

@@ -21,13 +21,16 @@ extension Gateway {
 
     mutating func joinFeed(_ exchange: ExchangeID, shared: Bool = false) {
         guard let request = watches[exchange]?.request else { return }
+        let isJudging = watches[exchange]?.canJudge == true
+        let detail = isJudging ? request.detailForMatching : request.format.detail
+        watches[exchange]?.isJudging = isJudging
         var follower = watchWork.makeFollower(exchange, core: address.core)
         follower.isHandedOver = shared
         watches[exchange]?.stage = .following
         watches[exchange]?.follower = follower
         let member = Follower.Member(
             follower, of: request.ranges, after: watches[exchange]?.version)
-        watchWork.order(shared: shared) { $0.joining.append((member, request.detail)) }
+        watchWork.order(shared: shared) { $0.joining.append((member, detail)) }
     }
 
     mutating func leaveFeed(_ exchange: ExchangeID, at now: Now) {

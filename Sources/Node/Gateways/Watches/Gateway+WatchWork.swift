@@ -96,9 +96,17 @@ extension Gateway {
         guard let watch = watches[exchange] else { return }
         switch (status, watch.version) {
         case (.archiving(let news), _): checkArchive(exchange, with: news, at: now, into: &effects)
+        case (.failed(.commitTooLarge(let version)), _)
+        where watch.isJudging && watch.request.detailForMatching.isOptional:
+            watches[exchange]?.unjudgedCommit = version
+            _ = watches.takeFollower(of: exchange, at: now.instant)
+            joinFeed(exchange)
         case (.failed(let failure), _):
             endWatch(exchange, with: problem(failure, of: watch.request), at: now, into: &effects)
         case (.accepted, let version?): beginWatch(exchange, at: version, at: now, into: &effects)
+        case (.caughtUp, _) where !watch.isJudging && watch.canJudge:
+            leaveFeed(exchange, at: now)
+            joinFeed(exchange)
         case (.caughtUp, let version?):
             guard let wait = watch.request.format.wait else { return }
             watches[exchange]?.hasCaughtUp = true
@@ -124,7 +132,7 @@ extension Gateway {
         case .foreign(let next): .watchOfAnotherHistory(next: next)
         case .commitTooLarge(let version):
             .commitTooLarge(
-                at: version, limit: watches.limits.commitBytes(with: request.detail))
+                at: version, limit: watches.limits.commitBytes(with: request.format.detail))
         }
     }
 }

@@ -45,6 +45,10 @@ package struct Watch: Sendable {
     var isAsking = false
     /// The work for `WatchRequest.matching` since its client last got a commit, in bytes.
     var judgedBytes = 0
+    /// Whether its present follower gets the values that `WatchRequest.matching` needs.
+    var isJudging = false
+    /// The last commit that was too large to judge.
+    var unjudgedCommit = Timestamp.zero
 
     /// Ascends in the order of opening.
     fileprivate var number = 0
@@ -66,6 +70,7 @@ package struct Watch: Sendable {
         version = request.since
     }
 
+    var canJudge: Bool { request.matching != nil && version ?? .newest >= unjudgedCommit }
     package var hasParts: Bool { !parts.isEmpty }
     fileprivate var isIdle: Bool { parts.isEmpty && (isWritable || request.format.wait != nil) }
     /// The parts that were not sent, oldest first.

@@ -83,9 +83,9 @@ package struct FeedLimits: Hashable, Sendable {
     /// Maximum size of the changes of one commit: those of the largest open transaction. Only
     /// range deletes can exceed it.
     package var commitBytes = OpenLimits().changeBytes
-    /// Previous values get as much again.
+    /// Previous values get as much again. An optional detail gets only the room of a round.
     package func commitBytes(with detail: ChangeDetail) -> Int {
-        detail.hasPrevious ? 2 * commitBytes : commitBytes
+        detail.isOptional ? 0 : detail.hasPrevious ? 2 * commitBytes : commitBytes
     }
     /// Bytes without a whole commit from which on the rounds of a core take turns, and read pages
     /// of this size. For each page a leader searches all keys of the commit.

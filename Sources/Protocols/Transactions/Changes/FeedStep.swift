@@ -103,6 +103,8 @@ package struct ChangeDetail: Hashable, Sendable {
     package var hasPrevious: Bool
     /// Whether each version has to be a state that clients could read. No restore is passed then.
     package var isForArchive = false
+    /// Whether its watches can do with less, and so give up a large commit early. It is not sent.
+    package var isOptional = false
 
     package init(hasValues: Bool = true, hasPrevious: Bool = false) {
         self.hasValues = hasValues

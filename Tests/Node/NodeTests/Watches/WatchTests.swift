@@ -158,6 +158,25 @@ private final class Watching {
         #expect(watch.events == ["progress", "commit c"])
     }
 
+    @Test func aCommitThatIsTooLargeToJudgeIsSentAndLaterOnesAreJudgedAgain() throws {
+        let watch = try Watching(Self.matching + "&prefix=a")
+        let value = #"{"text":"\#(String(repeating: "x", count: FeedLimits().roundBytes / 3))"}"#
+        for number in 1...5 {
+            try watch.gateway.run(.put, "/v1/kv/a\(number)", value)
+            try watch.read()
+        }
+        let before = watch.events.count
+        try watch.gateway.run(.post, "/v1/delete-range", #"{"prefix":"a"}"#)
+        for (key, value) in [("a6", #"{"n":0}"#), ("a7", #"{"n":1}"#)] {
+            try watch.gateway.pass(seconds: 1)
+            try watch.read()
+            try watch.gateway.run(.put, "/v1/kv/\(key)", value)
+        }
+        try watch.read()
+        let commits = watch.events.dropFirst(before).filter { $0 != "progress" }
+        #expect(commits == ["commit a1 a2 a3 a4 a5", "commit a7"])
+    }
+
     @Test func aReadWaitsForTheGrantThatIsOnItsWay() throws {
         let watch = try Watching("?prefix=a")
         var grant: Outcome?
