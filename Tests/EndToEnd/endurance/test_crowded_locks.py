@@ -5,8 +5,8 @@ import json
 
 import pytest
 from harness import Client, encode, until
-from harness.busy import require_short_turns
-from open_txns import Txn, holders, lock, ok, problem, put
+from harness.busy import require_bounded_steps
+from open_txns import Txn, holders, lock, ok, put
 
 pytestmark = pytest.mark.long
 
@@ -49,8 +49,14 @@ class Crowd:
     def transfer(self):
         return self.change("transfer-leader", store_id=self.third.id)
 
-    def require_short_turns(self):
-        require_short_turns({repr(node): node.busy.measure() for node in self.cluster.serving()})
+    def merge(self):
+        return self.leader.send("POST", "/v1/regions/merge", {"space": "kv", "key": "l"})
+
+    def drain(self):
+        return self.leader.send("POST", f"/v1/stores/{self.leader.id}/drain")
+
+    def require_bounded_steps(self):
+        require_bounded_steps(*self.cluster.serving())
 
 
 @pytest.fixture
@@ -85,7 +91,7 @@ def test_the_most_waiters(event, key_count, crowd):
     if not failed:
         last = crowd.gateway.send("GET", f"/v1/kv/{keys[-1]}")
         assert last.body == b"%d" % (WRITES_OF_A_BATCH - 1), "a batch keeps its order"
-    crowd.require_short_turns()
+    crowd.require_bounded_steps()
 
 
 @pytest.mark.parametrize(("txn_count", "width"), [(LARGEST_TXNS, 0), (3, LONG_KEY)])
@@ -96,7 +102,7 @@ def test_the_largest_handover_keeps_all_locks(event, txn_count, width, crowd):
     for txn in txns:
         txn.await_listed(key_count=LOCKS_OF_A_TXN)
         ok(txn.commit())
-    crowd.require_short_turns()
+    crowd.require_bounded_steps()
 
 
 def test_the_largest_merge_keeps_all_locks(crowd):
@@ -107,41 +113,36 @@ def test_the_largest_merge_keeps_all_locks(crowd):
     for txn in txns:
         txn.await_listed(key_count=LOCKS_OF_A_TXN)
         ok(txn.commit())
-    crowd.require_short_turns()
+    crowd.require_bounded_steps()
 
 
 def test_the_most_locks_are_listed(crowd):
     crowd.fill(LARGEST_TXNS)
     assert len(holders(crowd.cluster)) == LARGEST_TXNS
     ok(crowd.leader.send("POST", "/v1/delete-range", {"prefix": "z"}))
-    crowd.require_short_turns()
+    crowd.require_bounded_steps()
 
 
-def test_locks_beyond_a_handover_postpone_changes(crowd):
-    crowd.fill(4, LONG_KEY)
-    for response in crowd.split(), crowd.transfer():
-        assert "martlet txn list" in problem(response, 409, "membership_conflict")["detail"]
-    crowd.require_short_turns()
-
-
-def test_a_drain_that_locks_postpone_lets_them_end(crowd):
-    # A drain is refused unless the first region can move.
-    ok(crowd.split())
-    crowd.cluster.transfer_leader(crowd.cluster.region_of("k", "kv")["region_id"], crowd.leader.id)
-    crowd.fill(4, LONG_KEY)
-    drain = crowd.leader.send("POST", f"/v1/stores/{crowd.leader.id}/drain")
-    assert "martlet txn list" in problem(drain, 504, "deadline_exceeded")["detail"]
-    for number in range(100):
-        ok(crowd.third.send("PUT", f"/v1/kv/b{number}", b"1"))
-    crowd.gateway.kill()
-    crowd.cluster.until(lambda: not holders(crowd.cluster), "all leases end")
+@pytest.mark.parametrize("event", ["split", "transfer", "merge", "drain"])
+def test_locks_beyond_a_handover_stop_no_change(event, crowd):
+    if event in ("merge", "drain"):
+        ok(crowd.split())
+        crowd.region = crowd.cluster.region_of("k", "kv")["region_id"]
+        crowd.cluster.transfer_leader(crowd.region, crowd.leader.id)
+    large, small = crowd.fill(4, LONG_KEY), crowd.begin(["k-small"])
+    ok(getattr(crowd, event)())
+    small.await_listed(key_count=1)
+    # Those that have lost their locks take them again.
+    for txn in [*large, small]:
+        ok(txn.commit())
+    crowd.require_bounded_steps()
 
 
 def test_the_most_locks_end_with_their_gateway(crowd):
     crowd.fill(LARGEST_TXNS)
     crowd.gateway.kill()
     crowd.cluster.until(lambda: not holders(crowd.cluster), "all leases end")
-    crowd.require_short_turns()
+    crowd.require_bounded_steps()
 
 
 def test_the_most_locks_end_with_their_leadership(crowd):
@@ -149,7 +150,7 @@ def test_the_most_locks_end_with_their_leadership(crowd):
     with crowd.leader.frozen():
         until(lambda: crowd.third.send("PUT", "/v1/kv/z", b"1").status < 300, "another leader")
     until(lambda: crowd.leader.send("GET", "/v1/kv/z").status == 200, "the old leader follows")
-    crowd.require_short_turns()
+    crowd.require_bounded_steps()
 
 
 def test_a_stopping_leader_hands_over_the_small_transactions(crowd):
@@ -157,4 +158,4 @@ def test_a_stopping_leader_hands_over_the_small_transactions(crowd):
     small = crowd.begin(["small"])
     crowd.leader.stop()
     small.await_listed(key_count=1)
-    crowd.require_short_turns()
+    crowd.require_bounded_steps()

@@ -45,7 +45,9 @@ import Testing
         for id: UInt64 in [2, 3] { try receive(.answer(region(id).route, nil)) }
     }
 
-    private func part(of id: UInt64, valueBytes: Int = 1) throws -> MergeMessage? {
+    private func part(of id: UInt64, valueBytes: Int = 1, lockBytes: Int = 0) throws
+        -> MergeMessage?
+    {
         let (region, engine) = (try region(id), MemoryEngine())
         let applied = SnapshotIdentity(
             position: LogPosition(index: 10 * id, term: 1), membership: FakeCluster.membership([1]))
@@ -54,6 +56,10 @@ import Testing
             .meta, AppliedRecord.key(of: GroupID(id)),
             AppliedRecord(group: GroupID(id), snapshot: applied).encoded)
         batch.put(.raw, FakeCluster.border(Int(id) - 2), Bytes(repeating: 0, count: valueBytes))
+        if lockBytes > 0 {
+            batch.put(
+                .raw, LockHandover.key(of: GroupID(id)), Bytes(repeating: 0, count: lockBytes))
+        }
         try engine.write(batch, sync: false)
         return try MergePart.read(region, in: engine.view())
     }
@@ -106,6 +112,30 @@ import Testing
         #expect(cluster.ask(.merge(border: border)).refusal == .conflict)
         cluster.wait(.seconds(1))
         #expect(seeds.isEmpty && steps(2).last == .thaw && steps(3).last == .thaw)
+    }
+
+    @Test func keyLocksDoNotCountTowardsTheSize() throws {
+        try beginMerge()
+        for id: UInt64 in [2, 3] {
+            try freeze(id, in: 1)
+            try receive(
+                part(
+                    of: id, valueBytes: Limits.mergeBytes / 3, lockBytes: Limits.lockBytesPerSource)
+            )
+        }
+        #expect(seeds.first?.sources == [GroupID(2), GroupID(3)])
+    }
+
+    @Test func regionsWithManyKeyLocksMergeInSmallerGroups() throws {
+        for id: UInt64 in [3, 4] { cluster.regions[id]?.region.hasAutomaticStart = true }
+        cluster.run(seconds: 1)
+        for id: UInt64 in [2, 3, 4] { try receive(.answer(region(id).route, nil)) }
+        for id: UInt64 in [4, 3, 2] {
+            try freeze(id, in: 1)
+            try receive(part(of: id, lockBytes: Limits.lockBytesPerSource))
+        }
+        cluster.wait(.milliseconds(500))
+        #expect(seeds.first?.sources == [GroupID(2), GroupID(3)] && steps(4).last == .thaw)
     }
 
     @Test(arguments: [true, false])

@@ -3,6 +3,7 @@ package import Base
 package import KnownBugs
 internal import Placement
 package import RegionPlanning
+internal import Replication
 package import Transactions
 
 package struct ShardSettings: Sendable {
@@ -35,6 +36,7 @@ package struct ShardSettings: Sendable {
     package var entryBytes = Limits.entryBytes
     package var lockWakesPerTurn = Limits.lockWakesPerTurn
     package var handedOverPerTurn = Limits.handedOverPerTurn
+    package var handoverBytes = LockHandover.bytesMax
     package var looksInline = Limits.looksInline
     package var conditionBytesPerTurn = Limits.conditionBytesPerTurn
     /// The host passes the same limits to the reads of its threads.

@@ -4,6 +4,12 @@ package import Base
 extension Limits {
     /// The stored keys and values of all regions of one merge. They are one entry of region 1.
     package static let mergeBytes = 1 << 20
+    /// The key locks that one region passes on to a merge, beside `mergeBytes`: two transactions
+    /// with the most locks and short keys.
+    package static let lockBytesPerSource = 1 << 20
+    /// The stored key locks of all regions of one merge, which an event loop joins in one turn. Two
+    /// regions always fit.
+    package static let lockBytesPerMerge = 2 * (lockBytesPerSource + keyBytes)
     /// Regions in one merge. A store destroys its old replicas one by one, while requests wait.
     package static let regionsPerMerge = 8
     /// Merged regions that have no leader yet. Further merges wait, so region 1 stays small.

@@ -29,12 +29,13 @@ package struct MergePart: Hashable, Sendable {
         ]
         let spans = RegionDescriptor.spansOfKeys(in: region.range)
             .filter { $0.range.start.bytes.first != IndexSection.space }
-        var content = WriteBatch()
+        let locks = KeyRange(only: LockHandover.key(of: group))
+        var (content, bytesMax) = (WriteBatch(), Limits.mergeBytes)
         for range in records.map({ KeyRange(only: $0) }) + spans.map(\.range) {
             let outcome = try view.scan(.raw, range, reverse: false, tier: .disk) { key, value in
-                guard content.byteCount + key.count + value.count <= Limits.mergeBytes else {
-                    return .stop
-                }
+                let byteCount = key.count + value.count
+                if range == locks { bytesMax += min(byteCount, Limits.lockBytesPerMerge) }
+                guard content.byteCount + byteCount <= bytesMax else { return .stop }
                 content.put(.raw, Key(Bytes(key)), Bytes(value))
                 return .more
             }
@@ -45,8 +46,17 @@ package struct MergePart: Hashable, Sendable {
 
     /// One of the region's own records.
     func record(_ key: Key) -> Lookup {
-        let found = content.operations.first { content.arena[$0.key].elementsEqual(key.bytes) }
-        return found.map { .found(Bytes(content.arena[$0.value])) } ?? .missing
+        operation(on: key).map { .found(Bytes(content.arena[$0.value])) } ?? .missing
+    }
+
+    /// The bytes of the key locks in the content. They do not count towards `Limits.mergeBytes`.
+    package var lockBytes: Int {
+        let found = operation(on: LockHandover.key(of: region.route.region))
+        return found.map { $0.key.count + $0.value.count } ?? 0
+    }
+
+    private func operation(on key: Key) -> WriteBatch.Operation? {
+        content.operations.first { content.arena[$0.key].elementsEqual(key.bytes) }
     }
 
     /// The part of the content that lies in these spans.

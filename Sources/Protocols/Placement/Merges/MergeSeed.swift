@@ -4,7 +4,7 @@
 /// This is the complete list of what the new region inherits:
 ///
 ///     keys, versions, outcomes   all; no source has a prewrite, an intent or closed keys
-///     key locks                  all, with their queues
+///     key locks                  those that the sources have handed over, with their queues
 ///     epoch                      above those of all sources, so that maps replace them
 ///     log position               above those of all sources, so raw versions keep rising
 ///     recorded time              the latest, so expired values stay expired

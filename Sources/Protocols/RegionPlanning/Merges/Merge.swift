@@ -22,6 +22,7 @@ struct Merge: Sendable {
         var isWilling = false
         var obstacle: MergeObstacle?
         var part: MergePart?
+        var lockBytes = 0
         /// The order that was sent since the last tick.
         var sent: MergeStep?
 
@@ -70,8 +71,14 @@ struct Merge: Sendable {
             case .part(let part) where part.region == frozen:
                 // A late order of a dropped attempt may have frozen it before it could answer.
                 (sources[place].part, sources[place].isWilling) = (part, true)
+                sources[place].lockBytes = part.lockBytes
             default: break
             }
+        }
+        // The last regions are thawed then, and take part in a later merge.
+        while sources.count > 2, sources.reduce(0, { $0 + $1.lockBytes }) > Limits.lockBytesPerMerge
+        {
+            sources.removeLast()
         }
     }
 
@@ -121,7 +128,7 @@ struct Merge: Sendable {
         if let obstacle = refusing.first?.obstacle, isHeard || now >= deadline {
             throw Failure(regions: refusing.map(\.id), obstacle: obstacle)
         }
-        let sizes = sources.map { $0.part?.content.byteCount ?? 0 }
+        let sizes = sources.map { ($0.part?.content.byteCount ?? 0) - $0.lockBytes }
         if sizes.reduce(0, +) > Limits.mergeBytes,
             let largest = sizes.firstIndex(of: sizes.max() ?? 0)
         {

@@ -16,18 +16,11 @@ extension LockHandover {
         package private(set) var isEmpty = true
 
         package init(capacity: Int) {
-            bytes = Bytes(capacity: capacity == 0 ? 0 : min(capacity, bytesMax) + Self.spareBytes)
+            bytes = Bytes(capacity: capacity == 0 ? 0 : capacity + Self.spareBytes)
             RecordVersion.append(to: &bytes)
         }
 
-        /// Returns false if the line does not fit. No further one may follow then.
-        package mutating func appendIfItFits(_ line: Line) -> Bool {
-            let count = bytes.count
-            append(line)
-            guard bytes.count >= bytesMax else { return true }
-            bytes.removeLast(bytes.count - count)
-            return false
-        }
+        package var byteCount: Int { bytes.count }
 
         package mutating func append(_ reservation: RangeReservation) {
             isEmpty = false
@@ -50,7 +43,7 @@ extension LockHandover {
             bytes.appendField(2, use: KeyUse(id, .least))
         }
 
-        mutating func append(_ line: Line) {
+        package mutating func append(_ line: Line) {
             isEmpty = false
             for grant in line.grants { list(grant.id) }
             for waiter in line.waiters { list(waiter.id) }
@@ -80,4 +73,19 @@ extension LockHandover {
             }
         }
     }
+}
+
+// Upper bounds of what the `Writer` appends. The numbers are the largest tags, lengths and varints.
+
+extension LockHandover.Line {
+    /// The bytes for each holder and each waiter, also if the line is written without the others.
+    package var bytesPerID: Int { key.bytes.count + (grants.count + waiters.count > 1 ? 44 : 29) }
+}
+
+extension OpenID {
+    package var bytesInHandover: Int { anchor.bytes.count + name.count + 10 }
+}
+
+extension RangeReservation {
+    package var bytesInHandover: Int { owner.bytesInHandover + range.byteCount + 25 }
 }

@@ -58,6 +58,11 @@ extension World {
         // Waking one waiter per turn exercises the limit that a real core meets with hundreds.
         if options.script == nil, options.seed % 7 == 3 { settings.lockWakesPerTurn = 1 }
         if options.script == nil, options.seed % 5 == 2 { settings.handedOverPerTurn = 1 }
+        settings.handoverBytes = shape.open.handoverBytes
+        // A handover with room for one or two transactions leaves out the others.
+        if options.script == nil, !shape.open.isFaultless, options.seed % 3 == 1 {
+            settings.handoverBytes = 200
+        }
         // Small parts stand for those whose finish reads the intents.
         if options.script == nil, options.seed.isMultiple(of: 5) {
             settings.rules.keptIntentBytes = 0

@@ -197,6 +197,7 @@ package struct Scenario {
         case "part-keys": shape.commits.keysPerPart = value
         case "bulk-keys": shape.allowBulk(keys: value)
         case "open-keys": shape.limitOpenTransactions(toKeys: value)
+        case "handover-bytes": shape.open.handoverBytes = value
         case "replicas":
             shape.placement = PlacementShape()
             shape.placement?.replicas = value

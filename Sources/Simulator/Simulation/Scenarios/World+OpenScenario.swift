@@ -11,7 +11,8 @@
 ///     undo V at 1           restores all keys to the version of `keep V`, in several requests
 ///
 /// `set open-keys 8` lets a transaction write 8 keys of 8 bytes. An event of a watch then has room
-/// for just these, and an undo for two keys. At the end no lock may be left.
+/// for just these, and an undo for two keys. `set handover-bytes 200` lets a leader hand over about
+/// four locks of one transaction. At the end no lock may be left.
 internal import API
 internal import Base
 internal import Transactions

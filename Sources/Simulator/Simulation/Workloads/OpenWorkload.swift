@@ -1,6 +1,7 @@
 /// The open transactions of a random world: transfers of the bank, and any steps on the keys of
 /// `VersionedClients`. Clients are impatient, vanish, roll back, and repeat their commits.
 internal import Base
+internal import Replication
 internal import Transactions
 
 struct OpenShape: Sendable {
@@ -8,6 +9,8 @@ struct OpenShape: Sendable {
     var limits = OpenLimits()
     /// Whether only planned changes disturb the world: transfers, splits, merges and moves.
     var isFaultless = false
+    /// The room for the locks that a leader hands over.
+    var handoverBytes = LockHandover.bytesMax
 
     var summary: String {
         clients == 0 ? "" : "\(clients) open clients, \(limits), "

@@ -33,7 +33,6 @@ struct Leadership: Sendable {
     var drain = MergeDrain()
     var handover = HandoverState.absent
     var draft: HandoverDraft?
-    var refusal: HandoverRefusal?
     /// The keys whose locks a split in progress gives away.
     var keysOfChild: KeyRange?
     /// In region 1, the last registry that this leader has proposed.

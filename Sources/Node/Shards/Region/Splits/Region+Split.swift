@@ -132,9 +132,7 @@ extension Region {
         } else if let marks = leadership?.intent.recordOfChild {
             command.put(.raw, DeletionRecord.key(of: child), marks.encoded)
         }
-        if let obstacle = handOverLocks(to: child, in: &command, at: now, on: &shard) {
-            return finishChange(obstacle, at: now, on: &shard)
-        }
+        handOverLocks(to: child, in: &command, at: now, on: &shard)
         inheritRestores(of: split.child, in: &command)
         inheritClosedVersion(of: split.child, in: &command)
         if !split.child.versionedRange.isEmpty {

@@ -95,14 +95,15 @@ private final class Leader {
     func handover() -> LockHandover { locks.snapshot(at: now, on: work) }
 
     /// Writes the record, and returns it with the number of turns.
-    func draft(of range: KeyRange = .all) -> (record: Lookup, isCut: Bool, turns: Int) {
-        var (draft, turns) = (HandoverDraft(of: locks, in: range), 0)
+    func draft() -> (record: Lookup, turns: Int) {
+        var draft = HandoverDraft(of: locks, in: .all, bytesMax: LockHandover.bytesMax)
+        var turns = 0
         while !draft.isComplete, turns < 100 {
             draft.goOn(Limits.handedOverPerTurn, of: locks, at: now, on: work)
             turns += 1
         }
         let put = draft.finish(for: .first)
-        return (.found(Bytes(put.arena[put.operations[0].value])), draft.isCut, turns)
+        return (.found(Bytes(put.arena[put.operations[0].value])), turns)
     }
 
     /// Loads a record, and returns the number of turns.
@@ -197,24 +198,11 @@ private final class Leader {
         for client: UInt64 in 2...4 { leader.lock(Limits.openLocks, for: client) }
         #expect(leader.take(1) == .passes)
         #expect((5...10_000).allSatisfy { leader.take($0) == .waits })
-        let (record, isCut, turns) = leader.draft()
-        #expect(!isCut && turns > 3 * Limits.openLocks / Limits.handedOverPerTurn)
+        let (record, turns) = leader.draft()
+        #expect(turns > 3 * Limits.openLocks / Limits.handedOverPerTurn)
         let next = Leader()
         #expect(try next.inherit(record) > 4 * Limits.openLocks / Limits.handedOverPerTurn)
         #expect(next.handover() == leader.handover() && next.locks.inconsistency == nil)
-    }
-
-    @Test func aFullHandoverLacksOnlyLocksOfItsLargestHolder() throws {
-        for client: UInt64 in 2...4 { leader.lock(1_300, padding: 4_000, for: client) }
-        #expect(!leader.draft().isCut)
-        leader.lock(1_301, padding: 4_000, for: 1)
-        #expect(!leader.draft(of: KeyRange(start: Key([2]))).isCut)
-        let (record, isCut, _) = leader.draft()
-        let holders = try #require(try LockHandover(record)).lines.map { $0.grants[0].id }
-        let counts = [1, 2, 3, 4].map { client in holders.count { $0 == Leader.id(client) } }
-        #expect(isCut && counts[0] < 1_301 && counts.dropFirst() == [1_300, 1_300, 1_300])
-        guard case .found(let bytes) = record else { return }
-        #expect(bytes.count <= LockHandover.bytesMax)
     }
 
     @Test func aRangeWriteMeetsTheFirstKeyOfAnotherHolder() {

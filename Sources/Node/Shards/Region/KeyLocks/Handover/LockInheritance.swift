@@ -24,11 +24,12 @@ package struct LockInheritance: Sendable {
     package init?(_ found: Lookup, of range: KeyRange, in term: Term) throws(StorageError) {
         guard let reader = try LockHandover.Reader(found) else { return nil }
         (self.reader, self.range, self.term) = (reader, range, term)
-        lines.expect(keys: reader.weight * Self.locksPerWeight)
     }
 
     /// Loads lines of about this weight.
     package mutating func goOn(_ weight: Int, at now: Instant) throws(StorageError) {
+        // A large table takes as long to prepare as its record to read, so each has its own turn.
+        if weight > 0, lines.all.isEmpty { lines.expect(keys: reader.weight * Self.locksPerWeight) }
         var left = weight
         while left > 0, !isComplete {
             if let waiter = rest.waiters.popFirst() {

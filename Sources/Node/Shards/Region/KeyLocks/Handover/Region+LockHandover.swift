@@ -24,18 +24,6 @@ enum HandoverState: Hashable, Sendable {
     case erasing(entry: UInt64)
 }
 
-/// Keys whose record was too large. History without it: (1) a drain asks for a transfer every 50
-/// ms, (2) each draft stops the writes for longer than that, (3) no transaction can end.
-struct HandoverRefusal: Sendable {
-    /// How long a refusal lasts. That is far longer than a draft takes.
-    fileprivate static let duration = Duration.seconds(2)
-
-    fileprivate let keys: KeyRange
-    /// The bytes of all locks. With fewer, the record may fit.
-    fileprivate let lockBytes: Int
-    fileprivate let end: Instant
-}
-
 extension Region {
     /// Begins the record of these keys. If it needs further turns, the region decides nothing
     /// meanwhile, and then repeats the change in progress or the order of the merge.
@@ -44,11 +32,10 @@ extension Region {
         of keys: KeyRange, for merge: MergeStep? = nil, at now: Now, on shard: inout ShardState
     ) -> Bool {
         guard hasLeadership else { return true }
-        if leadership?.draft?.keys != keys {
+        let bytesMax = min(settings.handoverBytes, merge == nil ? .max : Limits.lockBytesPerSource)
+        if leadership?.draft?.keys != keys || leadership?.draft?.bytesMax != bytesMax {
             releaseKeyLocksOfProposedCommits(on: &shard)
-            var draft = HandoverDraft(of: admission.keyLocks, in: keys)
-            if isRefused(keys, at: now), !shard.store.demands.isStopping { draft.cut() }
-            replaceDraft(by: consume draft)
+            replaceDraft(by: HandoverDraft(of: admission.keyLocks, in: keys, bytesMax: bytesMax))
             goOnWithDraft(at: now, on: shard)
         }
         leadership?.draft?.merge = merge
@@ -56,12 +43,6 @@ extension Region {
         if merge == nil { changes.postpone() }
         updateSeal(renews: false, at: now, on: &shard)
         return false
-    }
-
-    private mutating func isRefused(_ keys: KeyRange, at now: Now) -> Bool {
-        guard let last = leadership?.refusal else { return false }
-        return last.keys == keys && now.instant < last.end
-            && admission.keyLocks.lines.byteCount >= last.lockBytes
     }
 
     fileprivate mutating func goOnWithDraft(at now: Now, on shard: borrowing ShardState) {
@@ -73,26 +54,13 @@ extension Region {
 
     /// Seals the locks that a change gives away, and adds their complete draft to its batch.
     /// - Parameter child: the new region of a split; nil if all locks go to the next leader.
-    /// - Returns: the result of the change if the locks are too large.
     mutating func handOverLocks(
         to child: GroupID? = nil, in batch: inout WriteBatch, at now: Now,
         on shard: inout ShardState
-    ) -> GroupChangeResult? {
-        guard var draft = replaceDraft(by: nil) else { return nil }
+    ) {
+        guard var draft = replaceDraft(by: nil) else { return }
         defer { updateSeal(renews: false, at: now, on: &shard) }
-        // A refusal would lose all locks with the process.
-        guard !draft.isCut || child == nil && shard.store.demands.isStopping else {
-            if !isRefused(draft.keys, at: now) {
-                let (bytes, end) = (
-                    admission.keyLocks.lines.byteCount, now.instant + HandoverRefusal.duration
-                )
-                leadership?.refusal = HandoverRefusal(keys: draft.keys, lockBytes: bytes, end: end)
-            }
-            return .impossible(
-                "open transactions have locked more than \(LockHandover.bytesMax) bytes of keys; "
-                    + "wait for them, or roll some back (martlet txn list)")
-        }
-        guard !draft.isEmpty || child == nil && leadership?.handover != .absent else { return nil }
+        guard !draft.isEmpty || child == nil && leadership?.handover != .absent else { return }
         var record = draft.finish(for: child ?? group)
         batch.append(taking: &record)
         if child == nil {
@@ -100,7 +68,6 @@ extension Region {
         } else {
             leadership?.keysOfChild = draft.keys
         }
-        return nil
     }
 
     /// Proposes the record in an entry of its own, because a freeze has to be alone in its entry.
@@ -108,7 +75,7 @@ extension Region {
     /// - Returns: the result of the change if it cannot go on.
     mutating func handOverAllLocks(at now: Now, on shard: inout ShardState) -> GroupChangeResult? {
         var record = WriteBatch()
-        if let obstacle = handOverLocks(in: &record, at: now, on: &shard) { return obstacle }
+        handOverLocks(in: &record, at: now, on: &shard)
         guard !record.isEmpty else { return nil }
         if proposeAlone(consume record, at: now, on: &shard) != nil { return nil }
         endHandover(at: now, on: &shard)
