@@ -7,7 +7,7 @@ A user may read `talk/`, and write its own folders below `talk/` and `zone/`, in
 import contextlib
 import json
 
-from harness import MIB, Client, encode, require, target
+from harness import LOOPS, MIB, Client, encode, require, target
 from open_txns import lock, put
 
 #: The limits of the manual's web application.
@@ -63,7 +63,7 @@ def watches(user):
 
 
 def streams(user):
-    user.leave("GET", "/v1/scan?prefix=talk/&stream=true", times=8)
+    user.leave("GET", "/v1/scan?prefix=talk/&stream=true", times=8 * LOOPS)
 
 
 def open_bytes(user):

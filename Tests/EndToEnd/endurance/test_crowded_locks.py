@@ -132,9 +132,10 @@ def test_locks_beyond_a_handover_stop_no_change(event, crowd):
     large, small = crowd.fill(4, LONG_KEY), crowd.begin(["k-small"])
     ok(getattr(crowd, event)())
     small.await_listed(key_count=1)
-    # Those that have lost their locks take them again.
-    for txn in [*large, small]:
-        ok(txn.commit())
+    ok(small.commit())
+    # A merge has room for none of the large ones, and the other changes have room for three.
+    codes = [txn.commit().code for txn in large]
+    assert set(codes) <= {None, "txn_conflict"} and (event == "merge" or codes.count(None) >= 3)
     crowd.require_bounded_steps()
 
 

@@ -59,8 +59,8 @@ def test_three_nodes(start_limited):
     write_beside_scans_and_watches(Crowd(*start_three(start_limited)), 12)
 
 
-def start_with_full_cache(start_limited, mebibytes=LEAST_MEBIBYTES):
-    crowd = Crowd(start_limited(mebibytes))
+def start_with_full_cache(start_limited, mebibytes=LEAST_MEBIBYTES, *options):
+    crowd = Crowd(start_limited(mebibytes, *options))
     crowd.run([[crowd.put(f"/v1/kv/k/{n}") for n in range(mebibytes // 3)]])
     crowd.check()
     return Crowd(*crowd.nodes)

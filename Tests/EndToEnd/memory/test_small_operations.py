@@ -8,11 +8,13 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from harness import MIB, WAIT_SECONDS, until
 from heavy_clients import JSON, Crowd
-from test_loads import LEAST_MEBIBYTES, start_three, survive
+from test_loads import LEAST_MEBIBYTES, start_three, start_with_full_cache, survive
 
+FAILPOINTS = "--enable-failpoints"
 SYNC = "/v1/debug/failpoints/log.sync"
 OPERATIONS = 10_000
-PATHS = ["/v1/raw/batch", "/v1/batch", "/v1/txn"]
+# Their bodies exceed the 32 MiB that a node with the least memory holds.
+WRITERS = 90
 LONG = pytest.mark.long
 
 
@@ -28,43 +30,36 @@ def stalled(*nodes):
             node.succeed("DELETE", SYNC)
 
 
-def survive_a_stall(crowd, writers, disks):
-    """The disks stall until a node has made writers wait or refused one, or has read them all."""
+def survive_a_stall(crowd, path):
+    """The disks stall until the nodes take no further writers, and their memory stops growing."""
+    writers = [[crowd.small_puts(path, f"{w:x}/", OPERATIONS)] for w in range(WRITERS)]
+    peaks = []
 
     def is_saturated():
-        listed = [node.get("/v1/requests?limit=1000")["requests"] for node in crowd.nodes]
-        return crowd.refusals or sum(map(len, listed)) >= len(writers)
+        held = sum(node.metric("martlet_http_held_bytes", "requests") for node in crowd.nodes)
+        peaks.append([node.peak_mebibytes for node in crowd.nodes])
+        return (crowd.refusals or held >= 31 * MIB) and peaks[-5:] == 5 * peaks[-1:]
 
     with ThreadPoolExecutor(1) as pool:
-        with stalled(*disks):
+        with stalled(*crowd.nodes):
             survival = pool.submit(survive, crowd, writers)
-            until(is_saturated, "all writers have arrived", pause=0.2)
+            until(is_saturated, "the limit of a node", pause=0.2)
         survival.result()
+    assert len(crowd.counts) == WRITERS
 
 
-@pytest.mark.parametrize(
-    ("path", "clients"),
-    [("/v1/raw/batch", 70), *(pytest.param(path, 80, marks=LONG) for path in PATHS[1:])],
-)
-def test_the_largest_lists_wait_for_a_stalled_disk(start_limited, path, clients):
-    node = start_limited(LEAST_MEBIBYTES, "--enable-failpoints")
-    crowd = Crowd(node)
-    writers = [[crowd.small_puts(path, f"{w:x}/", OPERATIONS)] for w in range(clients)]
-    survive_a_stall(crowd, writers, [node])
-    assert len(crowd.counts) == clients
+@pytest.mark.parametrize("path", ["/v1/raw/batch", "/v1/batch", "/v1/txn"])
+def test_the_largest_lists_wait_for_a_stalled_disk(start_limited, path):
+    survive_a_stall(start_with_full_cache(start_limited, LEAST_MEBIBYTES, FAILPOINTS), path)
 
 
 @LONG
 def test_a_leader_bounds_the_operations_of_other_nodes(start_limited):
-    nodes = start_three(start_limited, "--enable-failpoints")
-    crowd = Crowd(*nodes)
-    writers = [[crowd.small_puts("/v1/raw/batch", f"{w:x}/", OPERATIONS)] for w in range(90)]
-    survive_a_stall(crowd, writers, nodes)
-    assert len(crowd.counts) == len(writers)
+    survive_a_stall(Crowd(*start_three(start_limited, FAILPOINTS)), "/v1/raw/batch")
 
 
 def test_writes_whose_clients_have_given_up_still_count(start_limited):
-    node = start_limited(LEAST_MEBIBYTES, "--enable-failpoints")
+    node = start_limited(LEAST_MEBIBYTES, FAILPOINTS)
     with stalled(node), node.connect() as client:
         for batch in range(100):
             deletes = [{"op": "delete", "key": f"{batch:x}/{n:x}"} for n in range(OPERATIONS)]
@@ -74,7 +69,7 @@ def test_writes_whose_clients_have_given_up_still_count(start_limited):
 
 
 def test_the_most_single_writes_wait_for_a_stalled_disk(start_limited, tmp_path):
-    node = start_limited(LEAST_MEBIBYTES, "--enable-failpoints")
+    node = start_limited(LEAST_MEBIBYTES, FAILPOINTS)
     count = 100_000
     load = ["h2load", f"-n{count}", "-c900", "-m100", "-H:method: DELETE"]
     url = f"{node.url}/v1/raw/kv/k?timeout_ms=300000"

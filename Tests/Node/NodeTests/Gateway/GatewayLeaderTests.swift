@@ -89,6 +89,7 @@ struct LoneGateway {
             if case .respond(_, let response, _) = effect { responses.append(response) }
             if case .stream(_, let step, _) = effect { streamed.append(step) }
         }
+        for case .compute(let task) in effects { step(.computed(task.run())) }
     }
 
     var isIdle: Bool { gateway.isIdle }
