@@ -12,8 +12,9 @@ from harness import LOOPS, MIB, WAIT_SECONDS, until
 
 CLIENTS = 1000
 KEYS = 24
-# The least memory that the manual gives for a node with so many event loops.
-PEAK_BYTES = (256 + 256 * LOOPS) * MIB
+# The least memory that the manual gives for so many event loops. It is at least 1 GiB, because the
+# node sees the whole machine, and does not shrink its limits.
+PEAK_BYTES = max(1024, 256 + 256 * LOOPS) * MIB
 
 
 @pytest.fixture

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from harness import LOOPS
 
 SECRET = "a-secret-value"
 COUNT = "martlet kv count --prefix none/"
@@ -109,7 +110,7 @@ def test_a_harmless_repetition_causes_no_warning(command, shell):
 
 
 def test_a_node_logs_a_repeated_option(start):
-    lines = map(json.loads, start("--cores=2").log.read_text().splitlines())
+    lines = map(json.loads, start(f"--cores={LOOPS + 1}").log.read_text().splitlines())
     assert sum("an earlier --cores has no effect" in line.get("msg", "") for line in lines) == 1
 
 
