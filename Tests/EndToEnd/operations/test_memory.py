@@ -21,7 +21,9 @@ PEAK_BYTES = max(1024, 256 + 256 * LOOPS) * MIB
 def node(start):
     """A node whose allocations fail beyond the limit."""
     node = start()
-    resource.prlimit(node.process.pid, resource.RLIMIT_DATA, (PEAK_BYTES, PEAK_BYTES))
+    # This limit also counts the unused stacks of its threads.
+    limit = status_bytes(node, "VmData") + PEAK_BYTES
+    resource.prlimit(node.process.pid, resource.RLIMIT_DATA, (limit, limit))
     return node
 
 
@@ -56,9 +58,13 @@ def http2_without_window(path):
     return b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + settings + frame(1, 5, 1, fields)
 
 
-def peak_bytes(node):
+def status_bytes(node, field):
     status = Path(f"/proc/{node.process.pid}/status").read_text()
-    return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) << 10
+    return int(re.search(rf"{field}:\s*(\d+)", status)[1]) << 10
+
+
+def peak_bytes(node):
+    return status_bytes(node, "VmHWM")
 
 
 def fill(node, count):
