@@ -14,7 +14,7 @@ from .settings import WAIT_SECONDS, require
 
 GAUGE = "martlet_loop_longest_busy_seconds"
 WORK_GAUGE = "martlet_loop_largest_step_work"
-# The largest legal requests need half of it in one step of a release build.
+# The largest legal requests need about half of it in one step of a release build.
 STEP_WORK_MAX = 2_000_000
 # make/stages/level.py reports the tests above the same limit.
 BUSY_SECONDS_MAX = 0.05
