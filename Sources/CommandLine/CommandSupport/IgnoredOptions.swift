@@ -1,7 +1,7 @@
-/// The warning about options that have no effect in their combination.
+/// Options that have no effect in their combination.
 ///
-/// It is no error, because scripts for earlier releases may pass such options. It never contains a
-/// value, which could be a secret.
+/// A command refuses such an option if its user would get another result than the one asked for,
+/// and otherwise warns. No message contains a value, which could be a secret.
 package import Settings
 private import Synchronization
 
@@ -20,6 +20,23 @@ package func warnOfIgnored(
         reported.withLock({ $0.insert(warning).inserted })
     else { return }
     report(warning, format: .text)
+}
+
+/// Ends the command as wrong usage if one of the options is given. The parameters are those of
+/// `warnOfIgnored`, and `advice` is the command that works.
+package func refuseIgnored(
+    _ options: KeyValuePairs<String, Bool>, _ circumstance: String, advice: String? = nil
+) throws(CommandFailure) {
+    try refuseIgnored(options.filter(\.value).map(\.key), circumstance, advice: advice)
+}
+
+/// The same for the names of the options that are given.
+package func refuseIgnored(
+    _ names: [String], _ circumstance: String, advice: String? = nil
+) throws(CommandFailure) {
+    guard var refusal = Diagnosis.ignored(names, circumstance, advice: advice) else { return }
+    refusal.severity = .error
+    throw CommandFailure(refusal, .usage)
 }
 
 extension Diagnosis {
