@@ -3,14 +3,7 @@ package import ArgumentParser
 
 package enum CommandList {
     package static let data: [any ParsableCommand.Type] = [
-        KvCommand.self, IndexCommand.self, TxnCommand.self,
-    ]
-
-    package static let rawKeys: [any ParsableCommand.Type] = [
-        GetCommand<RawOptions>.self, PutCommand<RawOptions>.self, DeleteCommand<RawOptions>.self,
-        TouchCommand<RawOptions>.self, IncrementCommand<RawOptions>.self,
-        ScanCommand<RawOptions>.self, CountCommand<RawOptions>.self,
-        ExportCommand<RawOptions>.self, ImportCommand<RawOptions>.self,
+        KvCommand.self, RawKeysCommand.self, IndexCommand.self, TxnCommand.self,
     ]
 
     package static let cluster: [any ParsableCommand.Type] = [

@@ -37,16 +37,24 @@ struct CommandPath {
     func refuseUnknown() throws(CommandFailure) {
         guard let place = unknown else { return }
         let word = arguments[place]
-        let siblings = Self.names(below: type)
-        let familiar = FamiliarWords.command(for: word, among: siblings)
+        let dataCommands = names.isEmpty ? Self.dataCommands : []
+        if dataCommands.contains(word) {
+            throw CommandFailure(lackingSpace: word) {
+                Array(arguments[..<place]) + [$0.word] + arguments[place...]
+            }
+        }
+        let known = dataCommands + Self.names(below: type)
+        let familiar = FamiliarWords.command(for: word, among: known)
         if familiar == "export", place == 0 { throw wholeCopy(instead: word) }
-        // In other groups the operand is no key: `token delete a` must not lead to `delete a`.
-        let path =
-            familiar == nil && (names.isEmpty || names == ["kv"]) ? Self.elsewhere(word) : nil
-        let sibling = familiar ?? NearestName.find(word, among: siblings)
-        let meant = path ?? sibling.map { names + [$0] }
+        // In other groups the operand is no key: `token get a` must not lead to `kv get a`.
+        let isAboutKeys = [[], ["kv"], ["raw"]].contains(names)
+        let path = familiar == nil && isAboutKeys ? Self.elsewhere(word) : nil
+        let sibling = (familiar ?? NearestName.find(word, among: known)).map {
+            dataCommands.contains($0) ? ["kv", $0] : [$0]
+        }
+        let meant = path ?? sibling.map { names + $0 }
         let fact = path == nil ? word : (names + [word]).joined(separator: " ")
-        let name = path?.joined(separator: " ") ?? sibling
+        let name = (path ?? sibling)?.joined(separator: " ")
         // The same command line with the corrected name.
         let corrected = meant.flatMap { meant in
             pastedCommand(
@@ -66,17 +74,18 @@ struct CommandPath {
     /// and a prefix here, so only the options are kept.
     private func wholeCopy(instead word: String) -> CommandFailure {
         let options = arguments.dropFirst().drop { !$0.hasPrefix("-") }.map(shellQuoted)
-        let exports = [("export", "raw.ndjson"), ("kv export", "kv.ndjson")].map { command, file in
-            (["martlet", command] + options + [">", file]).joined(separator: " ")
+        let exports = ["kv", "raw"].map { space in
+            (["martlet", space, "export"] + options + [">", "\(space).ndjson"])
+                .joined(separator: " ")
         }
         return CommandFailure(
-            Diagnosis(
-                .error, "unknown_command",
-                "unknown command \(TextTable.printable(word)). Did you mean export? "
-                    + "It saves the raw "
-                    + "keys, and kv export the versioned ones",
-                advice: exports.joined(separator: " && ")), .usage)
+            .usage, "unknown_command",
+            "unknown command \(word). Did you mean export? Each key space has its own",
+            advice: exports.joined(separator: " && "))
     }
+
+    /// The commands that both key spaces have.
+    private static var dataCommands: [String] { names(below: CommandPath(["raw"]).type) }
 
     private static func names(below parent: any ParsableCommand.Type) -> [String] {
         parent.configuration.subcommands.map { $0._commandName }

@@ -19,8 +19,8 @@ struct Martlet: AsyncParsableCommand {
               martlet serve
               martlet kv put greeting hello && martlet kv get greeting
 
-            Without `kv`, the commands use the raw keys of /v1/raw. These are separate from
-            the keys of /v1/kv, and have no versions or transactions.
+            `kv` uses the keys of /v1/kv, and `raw` those of /v1/raw. The raw keys are
+            separate, and have no versions or transactions.
 
             Commands ask the node at http://127.0.0.1:7171, unless --url or the variable
             MARTLET_URL names another.
@@ -35,7 +35,6 @@ struct Martlet: AsyncParsableCommand {
         version: Build.sentence,
         groupedSubcommands: [
             CommandGroup(name: "Data", subcommands: CommandList.data),
-            CommandGroup(name: "Raw key", subcommands: CommandList.rawKeys),
             CommandGroup(
                 name: "Node",
                 subcommands: [
@@ -57,7 +56,7 @@ struct Martlet: AsyncParsableCommand {
           martlet serve                    run a node here, data in ./martlet-data
           martlet playground               three nodes on this machine, to try it
           martlet kv put KEY VALUE         store a value; kv get, kv delete, kv scan likewise
-          martlet put KEY VALUE            the same for raw keys, which have no versions
+          martlet raw put KEY VALUE        the same for raw keys, which have no versions
           martlet status | stores          the state of a node, the members of its cluster
           martlet doctor | config show     check this machine, show the settings
           martlet bench URL                measure throughput and latency
@@ -195,7 +194,7 @@ enum Program {
         throw CommandFailure(
             Diagnosis(
                 .error, "argument_not_text", "argument \(index) is not UTF-8 text",
-                advice: "martlet get --base64 \"$(printf '\\377' | base64)\""), .usage)
+                advice: "martlet kv get --base64 \"$(printf '\\377' | base64)\""), .usage)
     }
 
     /// The parser takes `-1` after an option for another option, and says that a value is missing.

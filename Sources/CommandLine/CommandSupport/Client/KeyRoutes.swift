@@ -1,6 +1,7 @@
 /// How commands name key spaces and keys, in requests and in messages.
 package import API
 package import Base
+internal import Settings
 
 package enum KeyRoutes {
     case raw, versioned
@@ -8,12 +9,29 @@ package enum KeyRoutes {
     /// The path prefix. The routes below it are the same in both spaces.
     package var path: String { self == .raw ? "/v1/raw" : "/v1" }
 
+    /// The name of the space in commands and requests.
+    package var word: String { self == .raw ? "raw" : "kv" }
+
     /// The words between `martlet` and the name of a command.
-    package var group: String { self == .raw ? "" : "kv " }
+    package var group: String { word + " " }
 
     package var name: String { self == .raw ? "raw space" : "versioned space" }
 
     package var other: KeyRoutes { self == .raw ? .versioned : .raw }
+}
+
+extension CommandFailure {
+    /// Refuses a command that does not say which keys it means, and offers both forms.
+    /// - Parameter arguments: returns the arguments that name a space.
+    package init(lackingSpace command: String, arguments: (KeyRoutes) -> [String]) {
+        let forms = [KeyRoutes.versioned, .raw].map { space in
+            pastedCommand(arguments(space)) ?? "the same with \(space.word)"
+        }
+        self.init(
+            .usage, "key_space_missing",
+            "\(command) must name its keys: kv for those of /v1/kv, or raw for those of /v1/raw",
+            advice: forms.joined(separator: "   # or "))
+    }
 }
 
 /// A key that a command is about.

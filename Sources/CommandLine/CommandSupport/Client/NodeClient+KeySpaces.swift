@@ -63,12 +63,6 @@ extension NodeClient {
             advice: command("\(space.other.group)get", key.word))
     }
 
-    /// This command line for the other space; nil if it is too long to show.
-    package var lineForOtherSpace: String? {
-        let words = ProgramArguments.words
-        return pastedCommand(space == .raw ? ["kv"] + words : Array(words.dropFirst()))
-    }
-
     private func warnOfOtherSpace(_ fact: String, advice: String?) {
         let warning = Diagnosis(
             .warning, "other_key_space", "the \(space.other.name) \(fact)", advice: advice)

@@ -202,20 +202,14 @@ package struct NodeClient {
     }
 
     /// The answer of a success; anything else ends the command.
-    /// - Parameter key: what the request is about. If it is missing, the other space is asked.
+    /// - Parameter key: the key that the request is about, for advice.
     package func call(
         _ method: String, _ target: Bytes, headers: [ClientHeader] = [], body: Bytes? = nil,
         changes: Change = .nothing, key: NamedKey? = nil, json: Bool = false
     ) async throws(CommandFailure) -> ClientResponse {
         let response = try await exchange(
             method, target, headers: headers, body: body, changes: changes)
-        var advice: String?
-        if response.status == 404, let key, await otherSpaceHas(key) {
-            advice = command(
-                "\(space.other.group)get", key.word,
-                because: "the \(space.other.name) has this key")
-        }
-        return try success(response, changes: changes, key: key, advice: advice, json: json)
+        return try success(response, changes: changes, key: key, json: json)
     }
 
     /// - Parameter advice: replaces the usual one for the problem.

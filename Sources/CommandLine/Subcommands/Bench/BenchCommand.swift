@@ -17,9 +17,9 @@ struct BenchCommand: AsyncParsableCommand {
         commandName: "bench",
         abstract: "Measure how many requests per second a node answers, and how fast.",
         discussion: """
-            Sends requests for some seconds, and prints their rate and latencies. --load
-            first writes the keys that are then read. They begin with bench: and stay
-            there: martlet delete --prefix bench: --yes deletes them.
+            Sends requests for raw keys for some seconds, and prints their rate and
+            latencies. --load first writes the keys that are then read. They begin with
+            bench: and stay there: martlet raw delete --prefix bench: --yes deletes them.
 
               martlet bench http://127.0.0.1:7171 --load
               martlet bench http://127.0.0.1:7171 --workload put --connections 64
@@ -206,8 +206,9 @@ struct BenchCommand: AsyncParsableCommand {
     private func headline(_ plan: LoadPlan) -> String {
         let pace = plan.rate.map { "open loop at \(BenchText.whole($0))/s" } ?? "closed loop"
         let distribution = plan.distribution ?? plan.workload.distributionDefault
+        let kind = target == .martlet ? "raw keys" : "keys"
         return "\(plan.origin) \(plan.workload.rawValue): HTTP/\(http == 2 ? "2" : "1.1"), "
-            + "\(plan.connections) connections × \(plan.streams), \(plan.keys) keys "
+            + "\(plan.connections) connections × \(plan.streams), \(plan.keys) \(kind) "
             + "\(distribution.rawValue), \(plan.valueSize) bytes, \(pace), seed \(plan.seed)"
     }
 

@@ -11,7 +11,7 @@ struct MergeRegionCommand: AsyncParsableCommand {
         commandName: "merge",
         abstract: "Merge the region that starts at a key with the one before it.",
         discussion: """
-              martlet region merge users/m
+              martlet region merge --raw cache/m
               martlet region merge --kv accounts/5000
 
             The two may have at most 1 MiB together. Their requests wait for a moment, and
@@ -21,14 +21,15 @@ struct MergeRegionCommand: AsyncParsableCommand {
             """)
 
     @Argument(help: "The first key of the upper region.") var key: String
-    @Flag(help: "The key is a versioned key, as in martlet kv.") var kv = false
+    @OptionGroup var keys: KeySpaceFlags
     @OptionGroup var form: TextForm
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
         let encoded = String(decoding: Base64.encode(try form.key(key).bytes), as: UTF8.self)
-        let request = #"{"space":"\#(kv ? "kv" : "raw")","key_base64":"\#(encoded)"}"#
+        let space = try keys.space(for: "region merge").word
+        let request = #"{"space":"\#(space)","key_base64":"\#(encoded)"}"#
         let server = try connection.connect()
         let seconds = max(1, min(server.timeout, Limits.requestTimeoutMax).components.seconds)
         let response = try await server.exchange(

@@ -14,8 +14,8 @@ struct RegionCommand: AsyncParsableCommand {
         discussion: """
               martlet region
               martlet region list
-              martlet region split users/m
-              martlet region merge users/m
+              martlet region split --kv users/m
+              martlet region merge --kv users/m
               martlet region move 12 --from 2 --to 7
 
             Without a subcommand, it shows region 1 or the region with the given number.
@@ -111,26 +111,29 @@ struct ListRegionsCommand: AsyncParsableCommand {
         abstract: "List the regions in key order: raw keys, then versioned keys (kv).",
         discussion: """
               martlet region list
-              martlet region list --key users/42
+              martlet region list --kv --key users/42
 
             The size is that of one copy on disk. Reads and writes are per second, over the
             last five seconds.
             """)
 
     @Option(help: "Only the region that contains this key.") var key: String?
-    @Flag(help: "The key is a versioned key, as in martlet kv.") var kv = false
+    @OptionGroup var keys: KeySpaceFlags
     @OptionGroup var form: TextForm
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
         let server = try connection.connect()
-        if key?.isEmpty != false {
-            warnOfIgnored(["--kv": kv], "without --key")
+        var query: String? = ""
+        if let key {
+            _ = try form.key(key)
+            let space = try keys.space(for: "region list --key")
+            query = try form.parameter("key", key) + "&space=\(space.word)"
+        } else {
+            try refuseIgnored(["--kv": keys.kv, "--raw": keys.raw], "without --key")
             form.warnIfIgnored(by: output)
         }
-        var query: String? = try form.parameter("key", key)
-        if kv, key?.isEmpty == false { query?.append("&space=kv") }
         var regions: [AnswerObject] = []
         while let parameter = query {
             let target = "/v1/regions" + (parameter.isEmpty ? "" : "?" + parameter)
@@ -188,7 +191,7 @@ struct SplitRegionCommand: AsyncParsableCommand {
         commandName: "split",
         abstract: "Split the region of a key, so that a region starts at it.",
         discussion: """
-              martlet region split users/m
+              martlet region split --raw cache/m
               martlet region split --kv accounts/5000
 
             No data is copied, and requests continue. The border stays until martlet region
@@ -197,13 +200,13 @@ struct SplitRegionCommand: AsyncParsableCommand {
             """)
 
     @Argument(help: "The first key of the upper half. It need not exist.") var key: String
-    @Flag(help: "The key is a versioned key, as in martlet kv.") var kv = false
+    @OptionGroup var keys: KeySpaceFlags
     @OptionGroup var form: TextForm
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-        let space = kv ? "kv" : "raw"
+        let space = try keys.space(for: "region split").word
         let encoded = String(decoding: Base64.encode(try form.key(key).bytes), as: UTF8.self)
         let view = try await ClusterView.current(connection, output).view
         let server = try view.leader(connection)

@@ -1,4 +1,4 @@
-/// `martlet touch` and `increment`, and the same below `martlet kv`: they change a value without
+/// `touch` and `increment` below `martlet kv` and `martlet raw`: they change a value without
 /// sending it.
 internal import ArgumentParser
 internal import Base
@@ -98,8 +98,6 @@ struct IncrementCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         let response = try await server.change("increment", request, key: key, json: json)
         let sum = try AnswerObject(response.body, of: server.origin).text("value") ?? ""
         if json { emit(response.body) } else { printLine(sum) }
-        // The counter has started at 0, so the user may have meant the other one.
-        if sum == "\(by)" { await server.mentionOtherSpace(key, not: "incremented") }
     }
 }
 

@@ -1,4 +1,4 @@
-/// `martlet get`, `put` and `delete`, and the same below `martlet kv`: keys from a shell.
+/// `get`, `put` and `delete` below `martlet kv` and `martlet raw`: keys from a shell.
 ///
 /// Values go in and out byte for byte; only a terminal gets a newline after a value that has none.
 /// Keys and values that are not text are given and printed in base64 with `--base64`.
@@ -37,7 +37,7 @@ struct TextForm: ParsableArguments {
             throw CommandFailure(
                 Diagnosis(
                     .error, "key_empty", "a key has at least one byte",
-                    advice: "martlet scan --keys   # lists the keys there are"), .usage)
+                    advice: "the same with a key   # a variable of the shell may be empty"), .usage)
         }
         return NamedKey(bytes: key, word: shown(text))
     }
@@ -295,7 +295,6 @@ struct DeleteCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
             "DELETE", server.target(ofKey: key.bytes, [form.query]),
             headers: condition.headers(), changes: .key, key: key, json: json)
         try server.printWritten(response, json: json)
-        await server.mentionOtherSpace(key, not: "deleted")
     }
 
     private func delete(prefix: String, at server: NodeClient) async throws {
@@ -336,8 +335,5 @@ struct DeleteCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
                 "undo --to \(first - 1) \(option)", because: "takes this back")
             writeLine("     undo: \(undo)", to: STDERR_FILENO)
         }
-        await server.mentionOtherSpace(
-            [try form.parameter("prefix", prefix)], not: "deleted",
-            advice: server.command("\(Space.space.other.group)delete \(option) --dry-run"))
     }
 }

@@ -1,4 +1,4 @@
-/// `martlet export` and `martlet kv export`: every entry as a line of JSON, for `martlet import`,
+/// `martlet kv export` and `martlet raw export`: every entry as a line of JSON, for `import`,
 /// jq and other programs that read lines.
 ///
 /// A line contains what the scan returns of an entry. An export of the versioned space is a
@@ -26,7 +26,7 @@ struct ExportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
             discussion: """
                 \(consistency)
                 If it is interrupted, it prints the command that exports the rest, and its exit
-                status is not 0. A whole copy also needs martlet \(Space.space.other.group)export.
+                status is not 0. martlet backup saves both key spaces and the configuration.
 
                   martlet \(group)export > all.ndjson
                   martlet \(group)export users/ | gzip > users.ndjson.gz
@@ -82,9 +82,6 @@ struct ExportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         page.emitEntries()
         try await export(
             from: page.text("next_cursor"), after: page.objects("entries").count, at: server)
-        let other = server.command("\(Space.space.other.group)export", prefix.map(form.shown))
-        await server.mentionOtherSpace(
-            [try form.parameter("prefix", prefix)], not: "exported", advice: other + " > FILE")
     }
 
     /// Exports what a scan would still return.

@@ -1,4 +1,4 @@
-/// The range of keys that `martlet scan` lists and `martlet count` counts.
+/// The range of keys that `scan` lists and `count` counts.
 internal import ArgumentParser
 internal import Base
 internal import CommandSupport
@@ -73,8 +73,5 @@ struct CountCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         } else {
             printLine("\(try AnswerObject(response.body, of: server.origin).number("count") ?? 0)")
         }
-        guard moment.isNewest else { return }
-        await server.mentionOtherSpace(
-            try range.parameters(form), not: "counted", advice: server.lineForOtherSpace)
     }
 }

@@ -1,6 +1,6 @@
 /// The two key spaces of a node, and what differs between the commands for their keys.
 ///
-/// `martlet get` reads the raw space and `martlet kv get` the versioned one. Both are the same
+/// `martlet raw get` reads the raw space and `martlet kv get` the versioned one. Both are the same
 /// generic command, so that arguments, output and exit statuses agree. Only the options of
 /// `KeySpaceOptions` differ.
 internal import ArgumentParser
@@ -137,4 +137,23 @@ private func checkVersion(_ text: String, of option: String) throws {
             + "martlet kv put prints.")
 }
 
-// MARK: Keys in messages
+// MARK: The space of a key outside the data commands
+
+struct KeySpaceFlags: ParsableArguments {
+    @Flag(help: "The key is a versioned key, as in martlet kv.") var kv = false
+    @Flag(help: "The key is a raw key, as in martlet raw.") var raw = false
+
+    func validate() throws {
+        if kv, raw { throw ValidationError("--kv and --raw exclude each other.") }
+    }
+
+    /// The space that the flags name. Neither is a default, because the same key may be in both.
+    func space(for command: String) throws(CommandFailure) -> KeyRoutes {
+        if kv || raw { return kv ? .versioned : .raw }
+        let words = ProgramArguments.words
+        let end = words.firstIndex(of: "--") ?? words.endIndex
+        throw CommandFailure(lackingSpace: command) {
+            Array(words[..<end]) + ["--\($0.word)"] + words[end...]
+        }
+    }
+}

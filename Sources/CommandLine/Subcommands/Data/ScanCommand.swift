@@ -1,5 +1,5 @@
-/// `martlet scan` and `martlet kv scan`: entries in key order, page after page, so that a scan of
-/// any length needs the memory of one page.
+/// `martlet kv scan` and `martlet raw scan`: entries in key order, page after page, so that a scan
+/// of any length needs the memory of one page.
 ///
 /// On a terminal each page is a table; in a pipe each entry is a line, key and value with a tab
 /// between. Backslashes, control characters and bytes that are not UTF-8 are escaped, so that a
@@ -90,8 +90,5 @@ struct ScanCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
             rest -= entries.count + folders.count
             cursor = answer.text("next_cursor")
         } while cursor != nil && rest > 0
-        guard moment.isNewest else { return }
-        await server.mentionOtherSpace(
-            try range.parameters(form), not: "listed", advice: server.lineForOtherSpace)
     }
 }

@@ -51,7 +51,7 @@ struct HistoryCommand: AsyncParsableCommand {
             if versions.isEmpty { throw CommandFailure(.no) }
             return
         }
-        guard !versions.isEmpty else { throw await unknown(named, server) }
+        guard !versions.isEmpty else { throw unknown(at: server) }
         var table = TextTable("version", "time", "change", "size", "value")
         // A locked key would make each read wait, and its history is needed to see why.
         let isLocked = answer.flag("pending_write") == true
@@ -100,15 +100,10 @@ struct HistoryCommand: AsyncParsableCommand {
         return nil
     }
 
-    private func unknown(_ key: NamedKey, _ server: NodeClient) async -> CommandFailure {
-        let isRaw = await server.otherSpaceHas(key)
-        let reason =
-            isRaw
-            ? "it is a raw key, and those have no history"
-            : "it was never written, or was deleted before the history begins"
-        let advice = isRaw ? server.command("get", key.word) : server.keyCommand("scan --keys")
-        return CommandFailure(
-            Diagnosis(.error, "key_not_found", "the key has no version: \(reason)", advice: advice),
-            .no)
+    private func unknown(at server: NodeClient) -> CommandFailure {
+        CommandFailure(
+            .no, "key_not_found",
+            "the key has no version: it was never written, or was deleted before the history "
+                + "begins", advice: server.keyCommand("scan --keys"))
     }
 }
