@@ -13,7 +13,9 @@ import Testing
 
     /// History: (1) a command over TLS reported an unreachable node, (2) exit(3) shut OpenSSL down,
     /// (3) the event loop freed its context, and the command ended with SIGSEGV.
-    @Test(arguments: [["get", "k", "--url", "https://127.0.0.1:1"], ["version"], ["--help"]])
+    @Test(arguments: [
+        ["raw", "get", "k", "--url", "https://127.0.0.1:1"], ["version"], ["--help"],
+    ])
     func librariesAreNotTakenDownUnderThreads(arguments: [String]) throws {
         let outcome = try Program(arguments: arguments).with("LD_DEBUG", "files").run()
         #expect(outcome.messages.contains("calling init: "))
@@ -28,24 +30,27 @@ import Testing
             "--cores is \"two\", and must be a number from 1 to 1024"
         ),
         (["completion", "tcsh"], "error[unknown_shell]: there is no completion for tcsh"),
-        (["get"], "Missing expected argument '<key>'"),
-        (["get", ""], "error[key_empty]: a key has at least one byte"),
-        (["get", "--base64", "?"], "error[invalid_base64]: the key is not base64"),
-        (["get", "k", "--timeout", "soon"], "error[invalid_timeout]"),
-        (["get", "k", "--url", "ftp://x"], "error[invalid_url]"),
-        (["get", "k", "--url", "http://x,ftp://y"], "error[invalid_url]: \"ftp://y\""),
-        (["get", "k", "--url", ","], "error[invalid_url]: \"\""),
-        (["put", "k", "v", "--ttl", "0"], "error[invalid_ttl]"),
-        (["put", "k", "v", "--ttl", "1500ms"], "must be whole seconds"),
-        (["put", "neg", "-1"], "     try: martlet put [OPTIONS] -- KEY VALUE "),
-        (["put", "--", "k", "-1", "--ttl", "5s"], "     try: martlet put [OPTIONS] -- KEY VALUE "),
-        (["delete", "--prefix", ""], "{\"all\":true} with POST to /v1/raw/delete-range"),
-        (["put", "k", "v", "--if-absent", "--if-etag", "x"], "exclude each other"),
-        (["delete", "--prefix", "x"], "needs --yes, or --dry-run"),
-        (["scan", "--delimiter", ""], "--delimiter has at least one byte"),
-        (["scan", "--limit", "-1"], "--limit is \"-1\", and is never negative"),
-        (["put", "k", "v", "--ttl", "-5s"], "--ttl is \"-5s\", and is never negative"),
-        (["put", "k", "v", "--ttl", "36501d"], "must be whole seconds, from 1s to 36500d"),
+        (["raw", "get"], "Missing expected argument '<key>'"),
+        (["raw", "get", ""], "error[key_empty]: a key has at least one byte"),
+        (["raw", "get", "--base64", "?"], "error[invalid_base64]: the key is not base64"),
+        (["raw", "get", "k", "--timeout", "soon"], "error[invalid_timeout]"),
+        (["raw", "get", "k", "--url", "ftp://x"], "error[invalid_url]"),
+        (["raw", "get", "k", "--url", "http://x,ftp://y"], "error[invalid_url]: \"ftp://y\""),
+        (["raw", "get", "k", "--url", ","], "error[invalid_url]: \"\""),
+        (["raw", "put", "k", "v", "--ttl", "0"], "error[invalid_ttl]"),
+        (["raw", "put", "k", "v", "--ttl", "1500ms"], "must be whole seconds"),
+        (["raw", "put", "neg", "-1"], "     try: martlet raw put [OPTIONS] -- KEY VALUE "),
+        (
+            ["raw", "put", "--", "k", "-1", "--ttl", "5s"],
+            "     try: martlet raw put [OPTIONS] -- KEY VALUE "
+        ),
+        (["raw", "delete", "--prefix", ""], "{\"all\":true} with POST to /v1/raw/delete-range"),
+        (["raw", "put", "k", "v", "--if-absent", "--if-etag", "x"], "exclude each other"),
+        (["raw", "delete", "--prefix", "x"], "needs --yes, or --dry-run"),
+        (["raw", "scan", "--delimiter", ""], "--delimiter has at least one byte"),
+        (["raw", "scan", "--limit", "-1"], "--limit is \"-1\", and is never negative"),
+        (["raw", "put", "k", "v", "--ttl", "-5s"], "--ttl is \"-5s\", and is never negative"),
+        (["raw", "put", "k", "v", "--ttl", "36501d"], "must be whole seconds, from 1s to 36500d"),
         (["config", "shwo"], "error[unknown_command]: unknown command shwo. Did you mean show?"),
         (["config", "validate", "--config", ""], "--config names no file"),
         (["help", "gte"], "error[unknown_command]: unknown command gte. Did you mean get?"),
@@ -53,7 +58,8 @@ import Testing
         (["status", "ftp://x"], "     try: martlet status http://127.0.0.1:7171"),
         (["status", "http://x", "--url", "http://y"], "The node is given twice."),
         (["bench"], "Give the server once, as in http://127.0.0.1:7171."),
-        (["delete"], "Give a key or --prefix"), (["scan", "a", "--start", "b"], "not both"),
+        (["raw", "delete"], "Give a key or --prefix"),
+        (["raw", "scan", "a", "--start", "b"], "not both"),
     ])
     func misuse(arguments: [String], message: String) throws {
         let outcome = try Program(arguments: arguments).run()
@@ -92,12 +98,12 @@ import Testing
 
     // With `--json`, every kind of failure is printed to standard output.
     @Test(arguments: [
-        (["get", "--json"], "usage", Int32(64)), (["delete", "--json"], "usage", 64),
+        (["raw", "get", "--json"], "usage", Int32(64)), (["raw", "delete", "--json"], "usage", 64),
         (["status", "--json", "--url"], "usage", 64),
         (["gte", "k", "--json"], "unknown_command", 64),
-        (["get", "", "--json"], "key_empty", 64),
-        (["put", "k", "v", "--json", "--timeout", "soon"], "invalid_timeout", 64),
-        (["get", "k", "--json", "--url", "ftp://x"], "invalid_url", 64),
+        (["raw", "get", "", "--json"], "key_empty", 64),
+        (["raw", "put", "k", "v", "--json", "--timeout", "soon"], "invalid_timeout", 64),
+        (["raw", "get", "k", "--json", "--url", "ftp://x"], "invalid_url", 64),
         (["config", "show", "--json", "--cores", "two"], "configuration_invalid", 64),
         (["config", "validate", "--json", "--listen", "0.0.0.0:7171"], "open_without_tls", 78),
         (
@@ -142,12 +148,12 @@ import Testing
 
     // After `--` a word is a key, whatever it looks like.
     @Test func aKeyIsNoWishForJSON() throws {
-        let outcome = try Program("delete", "--", "--json", "more").run()
+        let outcome = try Program("raw", "delete", "--", "--json", "more").run()
         #expect(outcome.status == 64)
         #expect(outcome.messages.hasPrefix("error[usage]") && outcome.output.isEmpty)
     }
 
-    @Test(arguments: [["get", "k"], ["stores"], ["status"], ["healthcheck"], ["bench"]])
+    @Test(arguments: [["raw", "get", "k"], ["stores"], ["status"], ["healthcheck"], ["bench"]])
     func authoritiesThatCannotBeReadAreToldAsSuch(command: [String]) throws {
         let outcome = try Program(
             arguments: command + ["--url", "https://127.0.0.1:1", "--tls-ca", "none.pem"]
@@ -165,7 +171,7 @@ import Testing
         try withFolder { folder in
             try Data("no PEM\n".utf8).write(to: folder.appending(path: "key.pem"))
             let outcome = try Program(
-                "get", "k", "--url", "https://127.0.0.1:1", "--tls-ca", "key.pem"
+                "raw", "get", "k", "--url", "https://127.0.0.1:1", "--tls-ca", "key.pem"
             ).in(folder).run()
             #expect(outcome.status == 77)
             let start = "error[certificate_unreadable]: key.pem holds no certificate in PEM form"
@@ -174,11 +180,12 @@ import Testing
     }
 
     @Test(arguments: [
-        "serve", "playground", "get", "put", "delete", "scan", "stores", "region",
+        "serve", "playground", "raw", "raw get", "raw put", "raw delete", "raw scan",
+        "stores", "region",
         "transfer-leader", "drain", "recover", "encrypt", "decrypt", "status", "healthcheck",
         "doctor", "config", "bench", "events", "log", "bundle",
-        "count", "kv", "kv get", "kv put", "kv delete", "kv scan", "kv count", "kv touch",
-        "kv increment", "kv export", "kv import", "kv undo", "kv txn", "import", "export",
+        "raw count", "kv", "kv get", "kv put", "kv delete", "kv scan", "kv count", "kv touch",
+        "kv increment", "kv export", "kv import", "kv undo", "kv txn", "raw import", "raw export",
         "kv query", "kv columns", "quota", "quota set", "archive list", "encrypt", "decrypt",
         "index", "index create", "index list", "index remove",
         "txn list", "region list", "region split", "region move", "moves", "settings", "undrain",

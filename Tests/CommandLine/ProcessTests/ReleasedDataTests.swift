@@ -52,7 +52,7 @@ import Testing
                 let node = try serve.in(folder).start()
                 defer { node.kill() }
                 let url = try node.readyURL()
-                let found = try entries(Program("export", "--url", url).run().output)
+                let found = try entries(Program("raw", "export", "--url", url).run().output)
                 #expect(found.count == expected.count)
                 for (found, expected) in zip(found, expected) where found != expected {
                     Issue.record("\(found.key.prefix(50)) is not as it was written")
@@ -60,7 +60,7 @@ import Testing
                 }
                 // And goes on with it.
                 if isFirst {
-                    let put = try Program("put", "~", "new", "--url", url).run()
+                    let put = try Program("raw", "put", "~", "new", "--url", url).run()
                     try #require(put.status == 0, "\(put.messages)")
                     let last = try Entry(Data(#"{"key":"~","value":"new"}"#.utf8))
                     let place = expected.firstIndex { $0.key.first ?? 0 > 0x7E }

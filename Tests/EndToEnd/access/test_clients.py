@@ -46,7 +46,7 @@ def test_running_clients_continue_as_anonymous(node, programs):
     assert token(programs, "create", "anonymous", "--read", "kv:", "--write", "kv:").text == ""
     token(programs, "create", "admin", "--role", "admin", "--file", "admin")
     programs.run("martlet", "kv", "put", "k", "1")
-    programs.run("martlet", "put", "k", "1", status=77)
+    programs.run("martlet", "raw", "put", "k", "1", status=77)
 
 
 def test_a_rotation_replaces_the_file_of_the_command_itself(node, programs):
@@ -82,8 +82,9 @@ def test_a_lost_admin_token_is_recovered(node, admin, programs):
 
 def test_every_command_takes_a_token(admin, programs):
     commands = [
-        "put k 1", "get k", "scan", "count", "export", "increment n", "touch k --ttl 1h",
-        "delete k", "kv put k 1", "kv export", "kv undo k --to 1s", "kv lock l -- true",
+        "raw put k 1", "raw get k", "raw scan", "raw count", "raw export", "raw increment n",
+        "raw touch k --ttl 1h", "raw delete k",
+        "kv put k 1", "kv export", "kv undo k --to 1s", "kv lock l -- true",
         "txn list", "status", "stores", "settings", "moves", "region list", "token list",
     ]  # fmt: skip
     for command in commands:

@@ -51,12 +51,7 @@ def test_the_audit_log_hides_a_secret_in_the_place_of_a_name(admin, programs):
 
 
 def test_a_command_within_its_rights_causes_no_refusal(admin, programs):
-    admin.send("PUT /v1/raw/kv/shop/2", b"raw")
-    for name, spaces in {"one": ["kv"], "both": ["kv", "raw"]}.items():
-        secret = admin.create(name, *(right(space, "shop/") for space in spaces))
-        (programs.folder / name).write_text(secret)
-        for words, status in [("count shop/", 0), ("scan shop/", 0), ("get shop/2", 1)]:
-            line = f"martlet kv {words} --token-file {name}"
-            hint = programs.run(*line.split(), status=status).messages
-            assert ("raw space" in hint) == (name == "both"), hint
+    (programs.folder / "shop").write_text(admin.create("shop", right("kv", "shop/")))
+    for words, status in [("count shop/", 0), ("scan shop/", 0), ("get shop/2", 1)]:
+        programs.run(*f"martlet kv {words} --token-file shop".split(), status=status)
     assert admin.send("GET /metrics").text.count('code="403"') == 0

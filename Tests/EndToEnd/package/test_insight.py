@@ -153,7 +153,7 @@ def test_history_lists_versions_with_their_values(node):
     ]
     assert "--limit 500" in run(node, "kv", "history", "story", "--limit", "1").stderr
     put(node, "only raw", "v", space="/v1/raw")
-    assert "it is a raw key" in run(node, "kv", "history", "only raw", status=1).stderr
+    assert "never written" in run(node, "kv", "history", "only raw", status=1).stderr
 
 
 def test_a_terminal_gets_screens_and_progress(start, tmp_path):

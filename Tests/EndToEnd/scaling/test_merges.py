@@ -100,7 +100,7 @@ def test_merges_by_hand_lose_nothing_under_load(cluster, start_load):
                     node.kill()
                 cluster.start(cluster.nodes)
         with load.fault():
-            cluster.command("region", "merge", load.ballast.border(region))
+            cluster.command("region", "merge", "--raw", load.ballast.border(region))
     for key in load.bank.borders:
         with load.fault():
             cluster.succeed("POST", "/v1/regions/merge", {"key": key, "space": "kv"})

@@ -14,7 +14,7 @@ import Testing
         for key in ["f", "m"] { try await nodes.split(at: key) }
         for key in ["a", "g", "z"] { #expect(try await nodes.put(key, key, at: 2) == 200) }
 
-        try nodes.command("region merge f", at: 3)
+        try nodes.command("region merge --raw f", at: 3)
         #expect(try await nodes.regions(at: 1).map(\.end) == ["m", nil])
         #expect(try await nodes.put("h", "h", at: 1) == 200)
         // No region starts there any more, so the repetition changes nothing.

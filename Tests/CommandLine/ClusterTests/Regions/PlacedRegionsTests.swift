@@ -64,7 +64,7 @@ import Testing
             try await nodes.post("/v1/regions/\(id)/split", #"{"key":"f"}"#, at: source)
                 .text.contains(#""leader":"http"#)
         }
-        try nodes.command("region split f", at: source)
+        try nodes.command("region split --raw f", at: source)
         #expect(try await nodes.regions("limit=1", at: source).map(\.start) == [nil, "f", "m"])
     }
 

@@ -32,7 +32,7 @@ import Testing
             try await write(["a", "g", "z"], nodes, at: 2)
             #expect(try identity(nodes, 1).contains("format: 2\n"))
             for _ in 0..<2 {
-                let halves = try nodes.command("region split m", at: 2)
+                let halves = try nodes.command("region split --raw m", at: 2)
                 #expect(halves.contains("2\t-\tm\t") && halves.contains("1\tm\t-\t1\t1,2,3"))
             }
             try await nodes.awaitRegions(2)
@@ -47,10 +47,10 @@ import Testing
                     "/v1/regions/\(region)/split", #"{"key":"f"}"#, at: 1)
                 #expect(refusal.text.contains(code), "\(refusal.text)")
             }
-            try nodes.command("region split f", at: 1)
+            try nodes.command("region split --raw f", at: 1)
             try await nodes.awaitRegions(3)
             // Store 3 leads both halves, so the balance moves one of them after 30 seconds.
-            let listed = try nodes.command("region list --key g", at: 2)
+            let listed = try nodes.command("region list --raw --key g", at: 2)
             #expect(
                 listed.contains(/2\tf\tm\t[123]\t1,2,3\t[-\d]+\t[\d.]+\t[\d.]+\n$/), "\(listed)")
             #expect(try nodes.command("region 2", at: 1).contains("start\tf\nend\tm\n"))

@@ -12,8 +12,9 @@ import Testing
     @Test func theNextNodeIsAsked() throws {
         try withNode { _, url, folder in
             let down = try Self.down()
-            try #expect(Program("put", "a", "1", "--url", "\(down),\(url)").run().status == 0)
-            let get = Program("get", "a").in(folder)
+            try #expect(
+                Program("raw", "put", "a", "1", "--url", "\(down),\(url)").run().status == 0)
+            let get = Program("raw", "get", "a").in(folder)
             for program in [
                 get.with(["--url", down, "--url", url]),
                 get.with("MARTLET_URL", "\(down), \(url),"),
@@ -41,7 +42,8 @@ import Testing
 
     @Test func allThatDoNotAnswerAreNamed() throws {
         let addresses = try [Self.down(), Self.down()]
-        let outcome = try Program("get", "a", "--url", addresses.joined(separator: ",")).run()
+        let outcome = try Program("raw", "get", "a", "--url", addresses.joined(separator: ","))
+            .run()
         #expect(outcome.status == 69)
         #expect(outcome.messages.contains("none of the nodes answers: "), "\(outcome.messages)")
         for address in addresses { #expect(outcome.messages.contains(address.dropFirst(7))) }
@@ -50,7 +52,7 @@ import Testing
     /// The first node takes the request and closes the connection.
     @Test func aWriteThatMayHaveHappenedIsNotSentAgain() throws {
         try withNode { _, url, _ in
-            for arguments in [["put", "a", "1"], ["delete", "a"]] {
+            for arguments in [["raw", "put", "a", "1"], ["raw", "delete", "a"]] {
                 let socket = try LocalSocket()
                 socket.answer(with: "")
                 let addresses = "http://127.0.0.1:\(socket.port),\(url)"
@@ -58,12 +60,12 @@ import Testing
                 let outcome = try program.run()
                 #expect(outcome.status == 76, "\(outcome.messages)")
             }
-            try #expect(Program("scan", "--url", url).run().output.isEmpty)
+            try #expect(Program("raw", "scan", "--url", url).run().output.isEmpty)
             // A read may be repeated.
             let socket = try LocalSocket()
             socket.answer(with: "")
             let addresses = "http://127.0.0.1:\(socket.port),\(url)"
-            let outcome = try Program("scan", "--url", addresses).run()
+            let outcome = try Program("raw", "scan", "--url", addresses).run()
             #expect(outcome.status == 0, "\(outcome.messages)")
         }
     }

@@ -78,10 +78,10 @@ import Testing
     @Test func aDelimiterFoldsKeysLikeFolders() throws {
         try withNode { _, url, _ in
             for key in ["a/1", "a/2", "b", "c/1", "d"] {
-                try #expect(Program("put", key, "v", "--url", url).run().status == 0)
+                try #expect(Program("raw", "put", key, "v", "--url", url).run().status == 0)
             }
             func scan(_ arguments: String...) throws -> String {
-                try Program(arguments: ["scan", "--url", url] + arguments).run().text
+                try Program(arguments: ["raw", "scan", "--url", url] + arguments).run().text
             }
             try #expect(scan("--delimiter", "/") == "a/\nb\tv\nc/\nd\tv\n")
             try #expect(scan("--delimiter", "/", "--reverse") == "d\tv\nc/\nb\tv\na/\n")
@@ -93,17 +93,18 @@ import Testing
 
     @Test func whatIsRefusedIsNamedAsItWasGiven() throws {
         try withNode { _, url, _ in
-            let scan = try Program("scan", "--start", "b", "--end", "a", "--url", url).run()
+            let scan = try Program("raw", "scan", "--start", "b", "--end", "a", "--url", url).run()
             #expect(scan.messages.hasPrefix("error[invalid_range]: end: "), "\(scan.messages)")
-            try #expect(Program("put", "k 1", "v", "--url", url).run().status == 0)
-            let put = try Program("put", "k 1", "v", "--if-absent", "--url", url).run()
+            try #expect(Program("raw", "put", "k 1", "v", "--url", url).run().status == 0)
+            let put = try Program("raw", "put", "k 1", "v", "--if-absent", "--url", url).run()
             #expect(put.status == 1)
             // The advice names the same node and works when it is pasted.
-            let advice = "martlet get --json --url \(url) 'k 1'   # shows the tag that it has now"
+            let advice =
+                "martlet raw get --json --url \(url) 'k 1'   # shows the tag that it has now"
             #expect(put.messages.contains("try: \(advice)\n"), "\(put.messages)")
-            let dashed = try Program("get", "--url", url, "--", "-k").run()
+            let dashed = try Program("raw", "get", "--url", url, "--", "-k").run()
             #expect(
-                dashed.messages.contains("try: martlet scan --keys --url \(url)   # "),
+                dashed.messages.contains("try: martlet raw scan --keys --url \(url)   # "),
                 "\(dashed.messages)")
         }
     }
@@ -111,7 +112,7 @@ import Testing
     @Test func aNodeInClearAskedInTLSIsToldAsSuch() throws {
         try withNode { _, url, _ in
             let address = url.dropFirst("http://".count)
-            let outcome = try Program("get", "k", "--url", "https://\(address)").run()
+            let outcome = try Program("raw", "get", "k", "--url", "https://\(address)").run()
             #expect(outcome.status == 69)
             #expect(
                 outcome.messages == """

@@ -5,8 +5,8 @@ import Testing
 
 @Suite struct UnreachableTests {
     private static let commands = [
-        ["get", "k"], ["put", "k", "v"], ["delete", "k"], ["scan"],
-        ["delete", "--prefix", "x", "--yes"],
+        ["raw", "get", "k"], ["raw", "put", "k", "v"], ["raw", "delete", "k"], ["raw", "scan"],
+        ["raw", "delete", "--prefix", "x", "--yes"],
     ]
 
     @Test(arguments: commands)
@@ -48,7 +48,7 @@ import Testing
     @Test func theTimeoutCountsTheReadingOfTheInput() throws {
         // A pipe that this shell holds open, and writes nothing into.
         var program = Program(
-            "-c", "exec 3<> <(:); \"$0\" put k --timeout 200ms <&3", Program.binary.path)
+            "-c", "exec 3<> <(:); \"$0\" raw put k --timeout 200ms <&3", Program.binary.path)
         program.executable = URL(filePath: "/bin/bash")
         let outcome = try program.run(within: .seconds(10))
         #expect(outcome.status == 75)
@@ -57,8 +57,8 @@ import Testing
 
     // The connection stays in the backlog: it is established but never answered.
     @Test(arguments: [
-        (["get", "k"], Int32(75), " within 200ms\n     try: --timeout 60s\n"),
-        (["put", "k", "v"], 76, "error[outcome_unknown]"),
+        (["raw", "get", "k"], Int32(75), " within 200ms\n     try: --timeout 60s\n"),
+        (["raw", "put", "k", "v"], 76, "error[outcome_unknown]"),
     ])
     func silenceEndsWithTheTimeout(command: [String], status: Int32, message: String) throws {
         let socket = try LocalSocket()
@@ -74,7 +74,8 @@ import Testing
         let socket = try LocalSocket()
         socket.answer(
             with: "HTTP/1.1 404 Not Found\r\nServer: nginx\r\nContent-Length: 3\r\n\r\nno\n")
-        let outcome = try Program("get", "k", "--url", "http://127.0.0.1:\(socket.port)").run()
+        let outcome = try Program("raw", "get", "k", "--url", "http://127.0.0.1:\(socket.port)")
+            .run()
         #expect(outcome.status == 69)
         #expect(
             outcome.messages.contains(
@@ -98,7 +99,7 @@ import Testing
             let socket = try LocalSocket()
             socket.answer(with: response)
             let outcome = try Program(
-                arguments: ["get", "k", "--url", "http://127.0.0.1:\(socket.port)"]
+                arguments: ["raw", "get", "k", "--url", "http://127.0.0.1:\(socket.port)"]
                     + (isJSON ? ["--json"] : [])
             ).run()
             #expect(outcome.status == exit)

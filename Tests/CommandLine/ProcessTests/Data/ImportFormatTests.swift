@@ -8,7 +8,7 @@ import Testing
     private func `import`(_ input: Data, _ url: String, _ more: String...) throws
         -> Program.Outcome
     {
-        try Program(arguments: ["import", "--url", url] + more).reading(input).run()
+        try Program(arguments: ["raw", "import", "--url", url] + more).reading(input).run()
     }
 
     private static let entries = [
@@ -37,10 +37,11 @@ import Testing
             for input in texts + [utf16, Data([0xFF, 0xFE]) + utf16] + files {
                 let outcome = try `import`(input, url)
                 #expect(outcome.text == "2 entries imported\n", "\(outcome.messages)")
-                let found = try Program("export", "f/", "--url", url).run().text
+                let found = try Program("raw", "export", "f/", "--url", url).run().text
                 #expect(found == lines + "\n")
                 try #expect(
-                    Program("delete", "--prefix", "f/", "--yes", "--url", url).run().status == 0)
+                    Program("raw", "delete", "--prefix", "f/", "--yes", "--url", url).run().status
+                        == 0)
             }
         }
     }
@@ -55,7 +56,7 @@ import Testing
         #expect(outcome.status == 65)
         #expect(outcome.text.contains("the input is \(name), which import cannot read"))
         // With every option of the original command.
-        let again = "martlet import --json --url http://127.0.0.1:1 --timeout 5s"
+        let again = "martlet raw import --json --url http://127.0.0.1:1 --timeout 5s"
         #expect(outcome.text.contains("\"try\":\"\(command) | \(again)\""), "\(outcome.text)")
     }
 
@@ -83,10 +84,10 @@ import Testing
                     let target = command.2.split(separator: " ").map(String.init)
                     let done = try Program(arguments: target).reading(rest.output).run()
                     #expect(done.text == "1500 entries imported\n", "\(done.messages)")
-                    try #expect(Program("export", "--url", other).run().text == lines)
+                    try #expect(Program("raw", "export", "--url", other).run().text == lines)
                     // Together they are complete, as are the pages of one scan.
                     try #expect(`import`(page + rest.output, other).status == 0)
-                    let pages = try Program("scan", "--json", "--url", url).run().output
+                    let pages = try Program("raw", "scan", "--json", "--url", url).run().output
                     try #expect(`import`(pages, other).text == "2500 entries imported\n")
                     // The same page again does not continue it.
                     try #expect(`import`(page + page, other).status == 65)
@@ -126,13 +127,13 @@ import Testing
         try withNode { _, url, folder in
             let file = folder.appending(path: "f")
             try Data(input.utf8).write(to: file)
-            let outcome = try Program("import", file.path, "--url", url).run()
+            let outcome = try Program("raw", "import", file.path, "--url", url).run()
             #expect(outcome.status == 65 && outcome.messages.contains(fact), "\(outcome.messages)")
             let advice = try #require(outcome.messages.firstMatch(of: /try: jq -c '(.*)' \S+ \|/))
             var conversion = jq
             conversion.arguments = ["-c", String(advice.1), file.path]
             try #expect(`import`(conversion.run().output, url).text == "1 entry imported\n")
-            try #expect(Program("get", "a", "--url", url).run().text == "1")
+            try #expect(Program("raw", "get", "a", "--url", url).run().text == "1")
         }
     }
 }

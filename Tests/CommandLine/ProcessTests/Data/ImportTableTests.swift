@@ -1,4 +1,4 @@
-// `martlet import` with CSV files, damaged gzip files and expiry times.
+// `martlet raw import` with CSV files, damaged gzip files and expiry times.
 import Foundation
 import ProcessSupport
 import Testing
@@ -12,13 +12,13 @@ import Testing
             try text.write(to: folder.appending(path: "unicode.txt"))
             let outcome = try runScript(
                 #"""
-                martlet import unicode.txt; martlet get a; echo
+                martlet raw import unicode.txt; martlet raw get a; echo
                 printf 'Staff\r\nID;Name\r\n007;J\366rg\r\n' | gzip > staff.gz
                 martlet kv import staff.gz --key-column id --key-prefix staff/
                 martlet kv get staff/007; echo
                 # The last of equal keys wins, also beyond the first piece of the input.
-                { echo key,value; seq -f 'k,%0300.0f' 1500; echo k,last; } | martlet import
-                martlet get k
+                { echo key,value; seq -f 'k,%0300.0f' 1500; echo k,last; } | martlet raw import
+                martlet raw get k
                 """#, url, in: folder)
             #expect(
                 outcome.text == """
@@ -39,7 +39,7 @@ import Testing
         ("PK\u{3}\u{4}[Content_Types].xml", "the input is a workbook", "save the sheet as"),
         ("HTTP/1.1 200 OK\r\n\r\nkey,value\n", "header of an HTTP response", "sed "),
     ]) func otherInputIsNamed(_ input: String, _ fact: String, _ advice: String) throws {
-        let outcome = try Program("import", "--url", "http://127.0.0.1:1")
+        let outcome = try Program("raw", "import", "--url", "http://127.0.0.1:1")
             .reading(Data(input.utf8)).run()
         #expect(outcome.status == 65)
         #expect(outcome.messages.contains(fact), "\(outcome.messages)")
@@ -53,11 +53,11 @@ import Testing
                 #"""
                 seq -f '{"key":"k%.0f","value":"1"}' 9000 | gzip > good
                 { head -c -8 good; printf 1234; tail -c 4 good; } > bad
-                martlet import bad || echo $?
-                martlet import < bad || echo $?
-                martlet count
-                cat bad | martlet import || echo $?
-                martlet import < good
+                martlet raw import bad || echo $?
+                martlet raw import < bad || echo $?
+                martlet raw count
+                cat bad | martlet raw import || echo $?
+                martlet raw import < good
                 """#, url, in: folder)
             #expect(outcome.text == "65\n65\n0\n65\n9000 entries imported\n")
             let errors = outcome.messages.split(separator: "\n").filter { $0.hasPrefix("error") }

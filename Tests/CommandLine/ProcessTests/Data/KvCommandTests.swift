@@ -70,55 +70,6 @@ import Testing
         }
     }
 
-    @Test func keysOfOneSpaceAreFoundFromTheOther() throws {
-        try withShell { martlet in
-            _ = try martlet("put", "raw one", "1")
-            _ = try martlet("kv", "put", "versioned", "1")
-            for (command, advice) in [
-                (["get", "versioned"], "kv get versioned   # the versioned space has this key"),
-                (["kv", "get", "raw one"], "get 'raw one'   # the raw space has this key"),
-                (["touch", "versioned", "--persist"], "kv get versioned   # the versioned space "),
-                (["get", "none"], "scan --keys   # lists"),
-            ] {
-                let outcome = try martlet.run(command)
-                #expect(outcome.status == 1)
-                #expect(
-                    outcome.messages.contains("     try: martlet \(advice)"),
-                    "\(outcome.messages)")
-                let json = try martlet.run(command + ["--json"]).text
-                #expect(json.contains("\"try\":\"martlet \(advice)"), "\(json)")
-            }
-        }
-    }
-
-    @Test func matchingKeysOfTheOtherSpaceAreMentioned() throws {
-        try withShell { martlet in
-            let version = try martlet("kv", "put", "a/1", "1")
-            for key in ["a/2", "b"] { _ = try martlet("put", key, "1") }
-            for (command, effect, advice) in [
-                ("export", "exported", "kv export > FILE"),
-                ("kv export a/", "exported", "export a/ > FILE"),
-                ("scan a/ -o table", "listed", "kv scan a/ -o table"),
-                ("kv scan b", "listed", "scan b"), ("count a/", "counted", "kv count a/"),
-                ("increment a/1", "incremented", "kv get a/1"),
-                ("delete a/1", "deleted", "kv get a/1"),
-                ("delete --prefix a/ --yes", "deleted", "kv delete --prefix a/ --dry-run"),
-                ("kv undo b --to \(version)", "restored: it has no history", "get b"),
-            ] {
-                let outcome = try martlet.run(command.split(separator: " ").map(String.init))
-                #expect(outcome.status == 0)
-                #expect(outcome.messages.hasPrefix("warning[other_key_space]: the "), "\(command)")
-                let end = " not \(effect)\n     try: martlet \(advice)\n"
-                #expect(outcome.messages.hasSuffix(end), "\(outcome.messages)")
-            }
-            for silent in [
-                ["export", "b"], ["scan", "b"], ["kv", "count", "a/"], ["delete", "b"],
-            ] {
-                try #expect(martlet.run(silent).messages.isEmpty)
-            }
-        }
-    }
-
     @Test func otherCommandsWorkAsInTheRawSpace() throws {
         try withShell { martlet in
             try #expect(martlet("kv", "increment", "visits", "--by", "-3") == "-3")
@@ -131,9 +82,9 @@ import Testing
             try #expect(martlet("kv", "delete", "--prefix", "a/", "--yes") == "2 keys removed")
             try #expect(martlet("kv", "scan", "--end", "c") == "b\tv")
             // The same key is another one there.
-            _ = try martlet("put", "b", "raw")
+            _ = try martlet("raw", "put", "b", "raw")
             try #expect(martlet("kv", "get", "b") == "v")
-            try #expect(martlet("count") == "1")
+            try #expect(martlet("raw", "count") == "1")
         }
     }
 

@@ -39,11 +39,12 @@ import Testing
         try withNode { _, url, folder in
             let text = try shell(
                 """
-                martlet put a 1; martlet put --base64 /wA= /w==; martlet put lock me --ttl 1h
-                martlet export | martlet kv import
+                martlet raw put a 1; martlet raw put --base64 /wA= /w==
+                martlet raw put lock me --ttl 1h
+                martlet raw export | martlet kv import
                 martlet kv get --base64 /wA=; martlet kv scan --keys; martlet kv get --json lock
-                martlet kv export | martlet import
-                martlet export | grep -v lock
+                martlet kv export | martlet raw import
+                martlet raw export | grep -v lock
                 """, url, in: folder)
             let pattern = #"""
                 3 entries imported
@@ -96,7 +97,7 @@ import Testing
             let all = half.text + rest.text
             #expect(all.split(separator: "\n").filter { $0.contains("\"old\"") }.count == 3_500)
             // A cursor of the other space is not sent.
-            let wrong = try Program(arguments: Array(words.dropFirst())).run()
+            let wrong = try Program(arguments: ["raw"] + words.dropFirst()).run()
             #expect(wrong.status == 64)
             #expect(
                 wrong.messages.contains("the cursor belongs to a scan of the versioned space"),

@@ -26,7 +26,7 @@ import Testing
     @Test func aScanMayTakeLongerThanOneRequest() throws {
         try withNode(keys: (0..<3_500).map { "k\($0)" }) { node in
             try node.set("http.answer", "sleep(1500)")
-            let outcome = try Program("scan", "--keys", "--url", node.url, "--timeout", "5s")
+            let outcome = try Program("raw", "scan", "--keys", "--url", node.url, "--timeout", "5s")
                 .run()
             #expect(outcome.status == 0, "\(outcome.messages)")
             #expect(outcome.text.split(separator: "\n").count == 3_500)
@@ -40,7 +40,7 @@ import Testing
         let keys = (10_000..<14_200).map { "\(long)\($0)" }
         try withNode(keys: Array(keys[..<2_100])) { node in
             try put(keys[2_100...] + ["p", "q"], node)
-            let delete = Program("delete", "--prefix", "p/", "--yes", "--url", node.url)
+            let delete = Program("raw", "delete", "--prefix", "p/", "--yes", "--url", node.url)
             // The request for the whole range and the first part pass. Later parts are refused.
             try node.set("shard.write", "2*off->return(overloaded)")
             let half = try delete.run()
@@ -54,7 +54,7 @@ import Testing
             try node.clear()
             let rest = try delete.run()
             #expect(rest.text == "\(keys.count - removed) keys removed\n", "\(rest.messages)")
-            try #expect(Program("scan", "--keys", "--url", node.url).run().text == "p\nq\n")
+            try #expect(Program("raw", "scan", "--keys", "--url", node.url).run().text == "p\nq\n")
         }
     }
 }

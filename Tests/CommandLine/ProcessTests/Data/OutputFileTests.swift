@@ -1,4 +1,4 @@
-// `martlet get --file`: what is there keeps its mode, its owner and its other names; what is no
+// `martlet raw get --file`: what is there keeps its mode, its owner and its other names; what is no
 // plain file is written to and not replaced; and nothing waits for ever.
 import Foundation
 import ProcessSupport
@@ -17,12 +17,12 @@ import Testing
     }
 
     private func get(_ url: String, _ words: String..., in folder: URL) -> Program {
-        Program(arguments: ["get", "a", "--url", url, "--file"] + words).in(folder)
+        Program(arguments: ["raw", "get", "a", "--url", url, "--file"] + words).in(folder)
     }
 
     @Test func aPlainFileKeepsWhatItIs() throws {
         try withNode { _, url, folder in
-            #expect(try Program("put", "a", "new", "--url", url).run().status == 0)
+            #expect(try Program("raw", "put", "a", "new", "--url", url).run().status == 0)
             let file = folder.appending(path: "file")
             for mode in [0o600, 0o640, 0o644, 0o666, 0o755] as [mode_t] {
                 try make(file, mode: mode)
@@ -46,7 +46,7 @@ import Testing
 
     @Test func namesAndLinksStay() throws {
         try withNode { _, url, folder in
-            #expect(try Program("put", "a", "new", "--url", url).run().status == 0)
+            #expect(try Program("raw", "put", "a", "new", "--url", url).run().status == 0)
             let file = folder.appending(path: "file")
             let other = folder.appending(path: "other")
             try make(file, mode: 0o644)
@@ -79,7 +79,7 @@ import Testing
         try withNode { _, url, folder in
             // More than a pipe holds.
             let value = Data((0..<300_000).map { UInt8($0 % 251) })
-            #expect(try Program("put", "a", "--url", url).reading(value).run().status == 0)
+            #expect(try Program("raw", "put", "a", "--url", url).reading(value).run().status == 0)
             let pipe = folder.appending(path: "pipe")
             try #require(mkfifo(pipe.path, 0o600) == 0)
             let alone = try get(url, "pipe", "--timeout", "1s", in: folder).run()
@@ -108,7 +108,7 @@ import Testing
 
     @Test func standardOutputIsWrittenToAsItIs() throws {
         try withNode { _, url, folder in
-            #expect(try Program("put", "a", "new", "--url", url).run().status == 0)
+            #expect(try Program("raw", "put", "a", "new", "--url", url).run().status == 0)
             for name in ["-", "/dev/stdout", "/dev/fd/1"] {
                 // Standard output is a file here: to open and cut it off would lose the first line.
                 var shell = Program(
@@ -126,7 +126,7 @@ import Testing
 
     @Test func refusalsSayWhatIsWrong() throws {
         try withNode { _, url, folder in
-            #expect(try Program("put", "a", "new", "--url", url).run().status == 0)
+            #expect(try Program("raw", "put", "a", "new", "--url", url).run().status == 0)
             try make(folder.appending(path: "file"), mode: 0o644)
             let isRoot = geteuid() == 0
             for (name, status, fact) in [
@@ -141,15 +141,15 @@ import Testing
                 let outcome = try get(url, name, in: folder).run()
                 #expect(outcome.status == status, "\(name): \(outcome.messages)")
                 #expect(outcome.messages.contains(fact), "\(name): \(outcome.messages)")
-                #expect(outcome.messages.contains("try: martlet get "), "\(outcome.messages)")
+                #expect(outcome.messages.contains("try: martlet raw get "), "\(outcome.messages)")
             }
         }
     }
 
     @Test func standardOutputThatIsFullIsToldOf() throws {
         try withNode { _, url, _ in
-            try #expect(Program("put", "k", "v", "--url", url).run().status == 0)
-            for command in ["get k --url \(url)", "config show", "--help"] {
+            try #expect(Program("raw", "put", "k", "v", "--url", url).run().status == 0)
+            for command in ["raw get k --url \(url)", "config show", "--help"] {
                 var program = Program(
                     "-c", "\"$0\" \(command) > /dev/full", Program.binary.path)
                 program.executable = URL(filePath: "/bin/sh")
@@ -166,10 +166,10 @@ import Testing
     @Test func aReaderThatHasEnoughIsNoFailure() throws {
         try withNode { _, url, _ in
             let value = Data(repeating: 0x76, count: 1 << 20)
-            try #expect(Program("put", "k", "--url", url).reading(value).run().status == 0)
+            try #expect(Program("raw", "put", "k", "--url", url).reading(value).run().status == 0)
             for (command, status) in [
-                ("get k", 0), ("get k --json", 0), ("scan", 0), ("scan --json", 0),
-                ("get none", 1),
+                ("raw get k", 0), ("raw get k --json", 0), ("raw scan", 0), ("raw scan --json", 0),
+                ("raw get none", 1),
             ] {
                 let line = #"{ "$0" \#(command) --url "$1"; echo "ended $?" >&2; } | head -c 1"#
                 var program = Program("-c", line, Program.binary.path, url)

@@ -69,7 +69,7 @@ import Testing
     @Test func prometheusScrapesANode() throws {
         try RecordedNode.run { node in
             let (url, folder) = (node.url, node.folder)
-            #expect(try Program("put", "a", "1", "--url", url).run().status == 0)
+            #expect(try Program("raw", "put", "a", "1", "--url", url).run().status == 0)
             let target = url.replacing("http://", with: "")
             try Data(
                 """

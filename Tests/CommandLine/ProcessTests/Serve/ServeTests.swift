@@ -20,64 +20,69 @@ import Testing
     @Test func theDataVerbs() throws {
         try RecordedNode.run { recorded in
             let url = recorded.url
-            #expect(try run(url, "get", "a").status == 1)
-            #expect(try run(url, "put", "a", "1").status == 0)
-            let one = try run(url, "get", "a")
+            #expect(try run(url, "raw", "get", "a").status == 1)
+            #expect(try run(url, "raw", "put", "a", "1").status == 0)
+            let one = try run(url, "raw", "get", "a")
             #expect(one.status == 0 && one.text == "1", "no newline in a pipe")
-            #expect(try run(url, "put", "a", "2", "--if-absent").status == 1)
+            #expect(try run(url, "raw", "put", "a", "2", "--if-absent").status == 1)
             let binary = Data((0...255).map { UInt8($0) })
             #expect(
-                try Program("put", "a/../b", "--url", url).reading(binary).run().status == 0)
-            #expect(try run(url, "get", "a/../b").output == binary)
+                try Program("raw", "put", "a/../b", "--url", url).reading(binary).run().status == 0)
+            #expect(try run(url, "raw", "get", "a/../b").output == binary)
             #expect(
-                try run(url, "get", "--base64", Data("a/../b".utf8).base64EncodedString()).text
+                try run(url, "raw", "get", "--base64", Data("a/../b".utf8).base64EncodedString())
+                    .text
                     == binary.base64EncodedString() + "\n")
             let file = recorded.folder.appending(path: "value")
-            #expect(try run(url, "get", "a/../b", "--file", file.path).output.isEmpty)
+            #expect(try run(url, "raw", "get", "a/../b", "--file", file.path).output.isEmpty)
             #expect(try Data(contentsOf: file) == binary)
-            #expect(try run(url, "get", "none", "--file", file.path).status == 1)
+            #expect(try run(url, "raw", "get", "none", "--file", file.path).status == 1)
             #expect(try Data(contentsOf: file) == binary, "a file without a value stays")
-            #expect(try run(url, "get", "a", "-o", "x").status == 64)
+            #expect(try run(url, "raw", "get", "a", "-o", "x").status == 64)
             let link = recorded.folder.appending(path: "link").path
             try Data().write(to: recorded.folder.appending(path: "target"))
             try FileManager.default.createSymbolicLink(
                 atPath: link, withDestinationPath: "target")
-            #expect(try run(url, "get", "a", "--file", link).status == 0)
+            #expect(try run(url, "raw", "get", "a", "--file", link).status == 0)
             #expect(try FileManager.default.destinationOfSymbolicLink(atPath: link) == "target")
-            #expect(try run(url, "get", "a", "--file", "/dev/null/x").status == 64)
-            #expect(try run(url, "put", "--base64", "/w==", "AAA=").status == 0)
-            #expect(try run(url, "scan", "a", "--keys").text == "a\na/../b\n")
-            #expect(try run(url, "scan", "--limit", "1").text == "a\t1\n")
+            #expect(try run(url, "raw", "get", "a", "--file", "/dev/null/x").status == 64)
+            #expect(try run(url, "raw", "put", "--base64", "/w==", "AAA=").status == 0)
+            #expect(try run(url, "raw", "scan", "a", "--keys").text == "a\na/../b\n")
+            #expect(try run(url, "raw", "scan", "--limit", "1").text == "a\t1\n")
             #expect(
-                try run(url, "scan", "--reverse", "--limit", "1").text == "\\xff\t\\u0000\\u0000\n")
+                try run(url, "raw", "scan", "--reverse", "--limit", "1").text
+                    == "\\xff\t\\u0000\\u0000\n")
             #expect(
-                try run(url, "scan", "--base64", "--reverse", "--limit", "1").text == "/w==\tAAA=\n"
+                try run(url, "raw", "scan", "--base64", "--reverse", "--limit", "1").text
+                    == "/w==\tAAA=\n"
             )
-            #expect(try run(url, "scan", "--start", "a", "--end", "b").text.hasPrefix("a\t1\n"))
             #expect(
-                try run(url, "scan", "a", "--limit", "1", "-o", "yaml").text
+                try run(url, "raw", "scan", "--start", "a", "--end", "b").text.hasPrefix("a\t1\n"))
+            #expect(
+                try run(url, "raw", "scan", "a", "--limit", "1", "-o", "yaml").text
                     .hasPrefix("entries:\n  - key: \"a\"\n    value: \"1\"\nnext_cursor: \""))
-            let page = try run(url, "scan", "--json", "--limit", "1")
+            let page = try run(url, "raw", "scan", "--json", "--limit", "1")
             #expect(page.text.hasPrefix("{\"entries\":[{\"key\":\"a\",\"value\":\"1\""))
-            let tag = try #require(entityTag(try run(url, "get", "a", "--json").output))
-            #expect(try run(url, "delete", "a", "--if-etag", "0" + tag).status == 1)
-            #expect(try run(url, "delete", "a", "--if-etag", tag).status == 0)
+            let tag = try #require(entityTag(try run(url, "raw", "get", "a", "--json").output))
+            #expect(try run(url, "raw", "delete", "a", "--if-etag", "0" + tag).status == 1)
+            #expect(try run(url, "raw", "delete", "a", "--if-etag", tag).status == 0)
             #expect(
-                try run(url, "delete", "--prefix", "a", "--dry-run").text
+                try run(url, "raw", "delete", "--prefix", "a", "--dry-run").text
                     == "1 key would be removed\n")
-            #expect(try run(url, "delete", "--prefix", "a", "--yes").text == "1 key removed\n")
-            #expect(try run(url, "scan", "a").text == "")
-            let short = try run(url, "put", "t", "v", "--ttl", "1h", "--json")
+            #expect(
+                try run(url, "raw", "delete", "--prefix", "a", "--yes").text == "1 key removed\n")
+            #expect(try run(url, "raw", "scan", "a").text == "")
+            let short = try run(url, "raw", "put", "t", "v", "--ttl", "1h", "--json")
             #expect(short.status == 0)
-            #expect(try run(url, "get", "t", "--json").text.contains("expires_at"))
-            #expect(try run(url, "touch", "t", "--persist").status == 0)
-            #expect(try !run(url, "get", "t", "--json").text.contains("expires_at"))
-            #expect(try run(url, "touch", "t", "--ttl", "1h", "--if-etag", tag).status == 1)
-            #expect(try run(url, "touch", "t").status == 64)
-            #expect(try run(url, "touch", "none", "--ttl", "1h").status == 1)
-            #expect(try run(url, "increment", "n").text == "1\n")
-            #expect(try run(url, "increment", "n", "--by", "-8").text == "-7\n")
-            #expect(try run(url, "increment", "t").status == 65)
+            #expect(try run(url, "raw", "get", "t", "--json").text.contains("expires_at"))
+            #expect(try run(url, "raw", "touch", "t", "--persist").status == 0)
+            #expect(try !run(url, "raw", "get", "t", "--json").text.contains("expires_at"))
+            #expect(try run(url, "raw", "touch", "t", "--ttl", "1h", "--if-etag", tag).status == 1)
+            #expect(try run(url, "raw", "touch", "t").status == 64)
+            #expect(try run(url, "raw", "touch", "none", "--ttl", "1h").status == 1)
+            #expect(try run(url, "raw", "increment", "n").text == "1\n")
+            #expect(try run(url, "raw", "increment", "n", "--by", "-8").text == "-7\n")
+            #expect(try run(url, "raw", "increment", "t").status == 65)
         }
     }
 
@@ -87,16 +92,16 @@ import Testing
 
     @Test func aLongScanGoesOverPages() throws {
         try withNode { (_, url, _) throws in
-            for index in 0..<3 { #expect(try run(url, "put", "k\(index)", "v").status == 0) }
-            #expect(try run(url, "scan", "--limit", "2").text == "k0\tv\nk1\tv\n")
-            #expect(try run(url, "scan", "k").text.split(separator: "\n").count == 3)
+            for index in 0..<3 { #expect(try run(url, "raw", "put", "k\(index)", "v").status == 0) }
+            #expect(try run(url, "raw", "scan", "--limit", "2").text == "k0\tv\nk1\tv\n")
+            #expect(try run(url, "raw", "scan", "k").text.split(separator: "\n").count == 3)
         }
     }
 
     @Test(arguments: [SIGTERM, SIGINT])
     func aSignalDrains(signal: Int32) throws {
         try withNode { (node, url, _) throws in
-            #expect(try run(url, "put", "a", "1").status == 0)
+            #expect(try run(url, "raw", "put", "a", "1").status == 0)
             node.send(signal)
             let outcome = try #require(node.wait(.seconds(20)))
             #expect(outcome.status == 0)
@@ -109,7 +114,7 @@ import Testing
         try withNode { (node, url, _) throws in
             // An unread response keeps the drain waiting.
             let large = Data(repeating: 0x61, count: 4 << 20)
-            #expect(try Program("put", "a", "--url", url).reading(large).run().status == 0)
+            #expect(try Program("raw", "put", "a", "--url", url).reading(large).run().status == 0)
             let port = try #require(URL(string: url)?.port)
             let client = try ClientSocket(port: UInt16(port))
             client.send("GET /v1/raw/kv/a HTTP/1.1\r\nHost: localhost\r\n\r\n")
@@ -127,11 +132,13 @@ import Testing
 
     @Test func keysAndValuesStayOutOfTheLog() throws {
         try withNode("--log-level", "trace") { (node, url, _) throws in
-            #expect(try run(url, "put", "planted-key", "planted-value").status == 0)
-            #expect(try run(url, "get", "planted-key").text == "planted-value")
-            #expect(try run(url, "scan", "planted-").status == 0)
-            #expect(try run(url, "get", "planted-key-too").status == 1)
-            #expect(try run(url, "put", "planted-key", "planted-value", "--if-absent").status == 1)
+            #expect(try run(url, "raw", "put", "planted-key", "planted-value").status == 0)
+            #expect(try run(url, "raw", "get", "planted-key").text == "planted-value")
+            #expect(try run(url, "raw", "scan", "planted-").status == 0)
+            #expect(try run(url, "raw", "get", "planted-key-too").status == 1)
+            #expect(
+                try run(url, "raw", "put", "planted-key", "planted-value", "--if-absent").status
+                    == 1)
             node.send(SIGTERM)
             let messages = try #require(node.wait(.seconds(20))).messages
             #expect(!messages.contains("planted"), "\(messages)")
@@ -171,15 +178,15 @@ import Testing
             defer { node.kill() }
             let url = try node.readyURL()
             #expect(url.hasPrefix("https://127.0.0.1:"))
-            #expect(try run(url, "put", "a", "1").status == 77, "it is not trusted yet")
-            #expect(try run(url, "put", "a", "1", "--tls-ca", first.certificate).status == 0)
+            #expect(try run(url, "raw", "put", "a", "1").status == 77, "it is not trusted yet")
+            #expect(try run(url, "raw", "put", "a", "1", "--tls-ca", first.certificate).status == 0)
             // New files, then the signal.
             try FileManager.default.moveItem(
                 atPath: first.certificate, toPath: folder.appending(path: "first.crt").path)
             let second = try TestCertificate(in: folder, to: "20981231235959Z")
             node.send(SIGHUP)
             #expect(node.line(with: "certificate_replaced") != nil, "\(node.messages)")
-            #expect(try run(url, "get", "a", "--tls-ca", second.certificate).text == "1")
+            #expect(try run(url, "raw", "get", "a", "--tls-ca", second.certificate).text == "1")
             let metrics = try Tool.curl("--cacert", second.certificate, "\(url)/metrics").text
             let end = "martlet_certificate_expiry_timestamp_seconds{use=\"node\"} 4070908799\n"
             #expect(metrics.contains(end))
@@ -187,7 +194,7 @@ import Testing
             try Data("nonsense".utf8).write(to: URL(filePath: second.key))
             node.send(SIGHUP)
             #expect(node.line(with: "certificate_kept") != nil, "\(node.messages)")
-            #expect(try run(url, "get", "a", "--tls-ca", second.certificate).text == "1")
+            #expect(try run(url, "raw", "get", "a", "--tls-ca", second.certificate).text == "1")
         }
     }
 
@@ -262,9 +269,9 @@ import Testing
             let node = try program.in(folder).start()
             defer { node.kill() }
             let url = try node.readyURL()
-            #expect(try run(url, "put", "kept", "1").status == 0)
+            #expect(try run(url, "raw", "put", "kept", "1").status == 0)
             let large = Data(repeating: 0x61, count: 3 << 20)
-            let put = try Program("put", "a", "--url", url).reading(large).run()
+            let put = try Program("raw", "put", "a", "--url", url).reading(large).run()
             #expect(put.status == 76, "\(put.messages)")
             let outcome = try #require(node.wait(.seconds(20)), "\(node.messages)")
             #expect(outcome.status == 74, "\(outcome)")

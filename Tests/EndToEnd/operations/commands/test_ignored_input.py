@@ -73,7 +73,6 @@ def test_an_authority_needs_tls(shell):
     [
         (f"kv delete --prefix {SECRET} --prefix=b/ --yes", "an earlier --prefix"),
         ("region -o json -o yaml", "an earlier -o"),
-        ("region list --kv", "--kv"),
         ("region list --base64 --json", "--base64"),
         ("quota list --base64 --json", "--base64"),
         ("top --base64 --json", "--base64"),

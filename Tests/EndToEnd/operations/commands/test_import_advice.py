@@ -134,7 +134,7 @@ def test_the_report_accounts_for_every_row(text, shell, tmp_path):
     assert (report["imported"], report["keys"], report["skipped"]) == (2, 1, 2)
 
 
-@pytest.mark.parametrize("martlet", ["martlet kv", "martlet"])
+@pytest.mark.parametrize("martlet", ["martlet kv", "martlet raw"])
 def test_numbered_rows_do_not_replace_those_of_another_file(martlet, shell, tmp_path):
     (tmp_path / "may.csv").write_text("name\na\nb\n")
     (tmp_path / "june.csv").write_text("name\na\nc\n")

@@ -57,7 +57,7 @@ def test_the_last_row_decides_on_the_key(last, option, shell, tmp_path):
     assert (report["prefix"], report["keys"]) == ("f/", 2001)
 
 
-@pytest.mark.parametrize("martlet", ["martlet kv", "martlet"])
+@pytest.mark.parametrize("martlet", ["martlet kv", "martlet raw"])
 def test_a_prefix_with_keys_is_not_chosen(martlet, shell, tmp_path):
     (tmp_path / "f.csv").write_text("id,n\n1,new\n")
     shell(f"{martlet} put f/1 old && {martlet} put f-2/1 old")

@@ -8,7 +8,7 @@ from harness import SMALL, Node, patience
 from harness.proxy import Proxy
 
 
-@pytest.fixture(params=["martlet kv", "martlet"])
+@pytest.fixture(params=["martlet kv", "martlet raw"])
 def martlet(request, node):
     """The command for each key space. The fixture `node` empties only the versioned one."""
     node.succeed("POST", "/v1/raw/delete-range", {"all": True})

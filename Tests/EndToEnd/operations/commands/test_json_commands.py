@@ -64,7 +64,7 @@ def test_values_keep_their_text_in_every_output(node, programs, shell):
         assert f'"value_json":{EXACT}' in watch.text
 
 
-@pytest.mark.parametrize("space", ["", "kv"])
+@pytest.mark.parametrize("space", ["raw", "kv"])
 def test_an_export_with_json_values_can_be_imported(start, programs, shell, space):
     programs.url = start().url
     values = [*map(str, range(1000)), EXACT, '"text"', "text", "null", ""]

@@ -21,14 +21,14 @@ USUAL = {
 }
 # The cost of these must not depend on the size of t/.
 SMALL_JOBS = {
-    "put t/r 1": "",
-    "get t/r": "1",
-    "increment t/r": "2",
-    "touch t/r --ttl 1h": "",
-    "scan t/ --limit 1": "t/",
-    "delete t/r": "",
-    "import rows.csv --prefix t/ --key-column id": "2 entries",
-    "delete --prefix t/row --yes": "2",
+    "raw put t/r 1": "",
+    "raw get t/r": "1",
+    "raw increment t/r": "2",
+    "raw touch t/r --ttl 1h": "",
+    "raw scan t/ --limit 1": "t/",
+    "raw delete t/r": "",
+    "raw import rows.csv --prefix t/ --key-column id": "2 entries",
+    "raw delete --prefix t/row --yes": "2",
     "kv put t/j '{\"n\":1}'": "",
     "kv patch t/j '{\"n\":2}'": "",
     "kv get t/j --at 0s": '"n":2',
@@ -71,8 +71,8 @@ SMALL_JOBS = {
     "region show": "leader",
 }
 LARGE_JOBS = {
-    "count t/": "0",
-    "export t/": "",
+    "raw count t/": "0",
+    "raw export t/": "",
     "kv count t/": "5",
     "index create names t/ -c name:text": "",
     "index remove names": "",
@@ -172,11 +172,11 @@ def test_commands_that_change_a_cluster_complete(limit, new_cluster, programs, s
 @pytest.mark.long
 def test_a_small_job_costs_little_beside_a_large_table(own_node, programs, shell, tmp_path):
     (tmp_path / "large.csv").write_text("key,value\n" + "".join(f"{n},1\n" for n in range(100_000)))
-    for space in "", "kv":
+    for space in "raw", "kv":
         shell(f"martlet {space} import large.csv --prefix t/large/ --url {own_node.url}")
     jobs = Jobs(programs, shell, own_node.url)
     own_node.secret = (tmp_path / "admin").read_text().strip()
-    jobs.complete(SMALL_JOBS | {"count t/": "100000"})
+    jobs.complete(SMALL_JOBS | {"raw count t/": "100000"})
 
     def work(number):
         label = f'token="job{number}"'

@@ -33,7 +33,7 @@ def test_the_configuration_of_the_manual_serves_every_kind_of_request(start, pro
         martlet restore saved --replace --prefix a
         martlet status
         martlet bench $MARTLET_URL --workload put --duration {patience(2)}s --warmup 0s --rate 50
-        martlet region split m""")
+        martlet region split --raw m""")
     assert keys(node) == sorted(ODD_KEYS)
 
 
@@ -63,8 +63,8 @@ def test_an_error_of_the_proxy_is_an_unknown_outcome(lossy, shell):
     lossy.steps = ["lose"]
     assert shell("martlet kv increment n").text == "1\n"
     lossy.steps = ["lose"]
-    assert "may still take effect" in shell("martlet increment proxied", 76).messages
-    assert shell("martlet get proxied").text == "1"
+    assert "may still take effect" in shell("martlet raw increment proxied", 76).messages
+    assert shell("martlet raw get proxied").text == "1"
 
 
 @pytest.mark.parametrize("command", INCREMENTS)

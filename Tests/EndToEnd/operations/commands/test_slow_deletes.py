@@ -38,21 +38,22 @@ def proxy(node, programs):
 
 
 @pytest.mark.parametrize(
-    "group, space, slow, parts", [("kv", "/v1", 1, 1), ("kv", "/v1", 3, 10), ("", "/v1/raw", 2, 10)]
+    "group, space, slow, parts",
+    [("kv", "/v1", 1, 1), ("kv", "/v1", 3, 10), ("raw", "/v1/raw", 2, 10)],
 )
 def test_a_slow_range_is_divided(node, proxy, shell, group, space, slow, parts):
     proxy.slow = slow
     done = shell(f"martlet {group} delete --prefix p/ --yes --timeout {patience(1)}s")
     assert done.text == f"{KEYS} keys removed\n" and len(proxy.writes) == slow + parts
     assert [entry["key"] for entry in node.get(f"{space}/scan")["entries"]] == ["p", "q"]
-    if group:
+    if group == "kv":
         before = re.search(r"undo --to (\d+)", done.messages)[1]
         assert node.get(f"/v1/count?prefix=p/&at={before}")["count"] == KEYS
 
 
 def test_the_division_ends_at_one_key(proxy, shell):
     proxy.slow = 100
-    failed = shell(f"martlet delete --prefix p/ --yes --timeout {patience(1)}s", 76)
+    failed = shell(f"martlet raw delete --prefix p/ --yes --timeout {patience(1)}s", 76)
     assert "repeat the command" in failed.messages and len(proxy.writes) <= 6
 
 
@@ -69,5 +70,5 @@ def test_a_lock_divides_nothing(node, proxy, shell):
 
 def test_an_unknown_outcome_divides_nothing(proxy, shell):
     proxy.steps = ["lose"]
-    shell("martlet delete --prefix p/ --yes", 76)
+    shell("martlet raw delete --prefix p/ --yes", 76)
     assert len(proxy.writes) == 1

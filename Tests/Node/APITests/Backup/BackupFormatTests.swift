@@ -193,7 +193,7 @@ private func lines(_ file: Bytes) -> [Bytes] { file.split(separator: 0x0A).map {
     }
 
     @Test(arguments: [
-        (#"{"martlet_backup":2,"version":[]}"#, "format 2"), (#"{"key":"a"}"#, "martlet import"),
+        (#"{"martlet_backup":2,"version":[]}"#, "format 2"), (#"{"key":"a"}"#, "martlet kv import"),
         (#"{"type":"/problems/no_leader"}"#, "error response"), ("<html>", "Line 1 is not JSON"),
     ])
     func otherFilesAreNamed(line: String, cause: String) {
