@@ -9,7 +9,7 @@
 # To see a node fail: docker compose -f docker/compose.yaml kill martlet-2
 #
 # The names of the stores resolve only inside the containers. Run commands that ask a particular
-# store there: docker compose -f docker/compose.yaml exec martlet-1 martlet region split m
+# store there: docker compose -f docker/compose.yaml exec martlet-1 martlet region split --kv m
 #
 # All ports are published on loopback only, because no token is created. The nodes communicate
 # without TLS (--insecure) on a network of these containers. Every program on that network can read

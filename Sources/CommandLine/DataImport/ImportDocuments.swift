@@ -62,7 +62,7 @@ struct ImportDocuments {
         if isPrefix || object["common_prefixes"]?.isEmptyList == false {
             throw mistake.refused(
                 "it stands for several keys, because the scan had a delimiter",
-                "martlet export > FILE   # has every key")
+                "martlet kv export > FILE   # has every key")
         }
         guard object["entries"]?.isEmptyList == true || object["next_cursor"] != nil else {
             return try entry(object, mistake)

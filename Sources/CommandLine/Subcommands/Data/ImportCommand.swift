@@ -8,8 +8,8 @@ struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         let group = Space.space.group
         let copy =
             Space.space == .raw
-            ? "martlet export | martlet import --url http://other:7171"
-            : "martlet export | martlet kv import   # copies the keys of the raw space"
+            ? "martlet raw export | martlet raw import --url http://other:7171"
+            : "martlet raw export | martlet kv import   # copies the raw keys"
         return CommandConfiguration(
             commandName: "import",
             abstract: "Store the entries of an export, or the rows of CSV or JSON.",

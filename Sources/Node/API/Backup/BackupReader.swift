@@ -115,7 +115,7 @@ package struct BackupReader: Sendable {
     private func problem(_ cause: String) -> Problem {
         let others: [(start: Bytes, hint: String)] = [
             (Bytes("{\"type\":".utf8), "The file is an error response: curl -f refuses those."),
-            (Self.entryStart, "The file looks like an export, which martlet import reads."),
+            (Self.entryStart, "The file looks like an export, which martlet kv import reads."),
         ]
         let hint =
             wrapping.map { "\($0.fact): pass it through \($0.filter)." }
