@@ -4,9 +4,9 @@
 #   psql -h 127.0.0.1 -p 5441 -U postgres        (or -p 5442)
 #
 # The tables of the default schema `app` are stored in Martlet. The servers keep their own files in
-# memory, so each start is that of a new server: it has all tables, but no views, functions or
-# further roles. To keep those, give each server a volume. A running server sees the new tables of
-# the other after `CALL martlet.refresh()`.
+# memory, so each start is that of a new server: it has all tables, but no views, functions,
+# triggers or further roles. To keep those, give each server a volume. A running server sees the new
+# tables of the other after `CALL martlet.refresh()`.
 name: martlet
 
 include:

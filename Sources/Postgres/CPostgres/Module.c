@@ -1,5 +1,5 @@
 // The entry points of the library, its settings, and the way from an error in Swift to an ereport.
-#include "extension.h"
+#include "imports.h"
 
 #include "access/reloptions.h"
 #include "catalog/pg_authid.h"
@@ -17,9 +17,11 @@ PG_MODULE_MAGIC;
 // How long a request may delay the exit of a backend, and with it the shutdown of the server.
 #define EXIT_TIMEOUT_MILLISECONDS 2000
 
-int batch_rows;
+int batch_rows, dump_content;
 bool pushes_down, allows_unenforced_keys, fills_defaults;
 static int timeout_milliseconds;
+static const struct config_enum_entry dump_contents[] = {
+    {"rows", DUMP_ROWS, false}, {"definitions", DUMP_DEFINITIONS, false}, {NULL, 0, false}};
 
 void _PG_init(void) {
     DefineCustomIntVariable("martlet.timeout", "How long a request to Martlet is repeated.", NULL,
@@ -38,9 +40,13 @@ void _PG_init(void) {
                              "Writes the default of a new numeric column into the rows of a large "
                              "table, after the commit.",
                              NULL, &fills_defaults, true, PGC_USERSET, 0, NULL, NULL, NULL);
+    DefineCustomEnumVariable("martlet.dump", "What pg_dump has to save of an attached schema.",
+                             "With rows, a dump that would omit them fails.", &dump_content,
+                             DUMP_ROWS, dump_contents, PGC_USERSET, 0, NULL, NULL, NULL);
     MarkGUCPrefixReserved("martlet");
     install_transaction_hooks();
     install_lease_hooks();
+    install_attachment_hook();
     install_query_hooks();
     install_statistics_hook();
     install_lookahead_hook();
@@ -75,13 +81,14 @@ static void check_file(const DefElem *option, const char *path) {
 PG_FUNCTION_INFO_V1(martlet_validator);
 Datum martlet_validator(PG_FUNCTION_ARGS) {
     Oid catalog = PG_GETARG_OID(1);
+    List *options = untransformRelOptions(PG_GETARG_DATUM(0));
     ListCell *cell;
-    foreach (cell, untransformRelOptions(PG_GETARG_DATUM(0))) {
+    foreach (cell, options) {
         DefElem *option = lfirst_node(DefElem, cell);
         bool is_file =
             strcmp(option->defname, "token_file") == 0 || strcmp(option->defname, "tls_ca") == 0;
         if (catalog == ForeignServerRelationId && strcmp(option->defname, "url") == 0)
-            require(martlet_check_urls(defGetString(option)));
+            require(martlet_check_urls(cluster_with(options, NULL)));
         else if (catalog == ForeignServerRelationId && is_file)
             check_file(option, defGetString(option));
         else if (catalog != ForeignTableRelationId ||

@@ -87,6 +87,7 @@ final class Backend {
 
     /// The transaction, which begins with its first use.
     func transaction(on access: ClusterAccess) throws(SQLError) -> SQLTransaction {
+        try access.requireAttachment()
         if let current {
             guard current.access == access else {
                 throw SQLError(
@@ -110,6 +111,7 @@ final class Backend {
     }
 
     func separateTransaction(on access: ClusterAccess) throws(SQLError) -> SQLTransaction {
+        try access.requireAttachment()
         // The cluster remembers which node has answered last.
         let nodes =
             if let cluster, cluster.access == access { cluster.nodes } else {

@@ -15,7 +15,8 @@ extension ClusterAccess {
         func file(_ path: UnsafePointer<CChar>) -> Bytes? { path[0] == 0 ? nil : Bytes(c: path) }
         self.init(
             urls: Bytes(c: cluster.pointee.urls), tokenFile: file(cluster.pointee.token_file),
-            authorityFile: file(cluster.pointee.tls_ca))
+            authorityFile: file(cluster.pointee.tls_ca),
+            copiedSchema: cluster.pointee.copied_schema.map(Bytes.init(c:)))
     }
 }
 
@@ -115,7 +116,7 @@ func exported(_ table: Table, number: Int64) throws(SQLError) -> MartletDescript
         foreign_key_count: Int32(description.foreignKeys.count), columns: columns, paths: paths,
         unenforced_keys: try exported(description.unenforcedKeys),
         unvalidated_checks: try exported(description.unvalidatedChecks),
-        is_plain: description.isPlain)
+        triggers: try exported(description.triggers), is_plain: description.isPlain)
 }
 
 func positions(_ values: UnsafePointer<Int32>, count: Int32) -> [Int] {

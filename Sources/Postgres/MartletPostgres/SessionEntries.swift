@@ -20,8 +20,8 @@ func lastError(_ result: UnsafeMutablePointer<MartletError>) {
 }
 
 @_cdecl("martlet_check_urls")
-func checkURLs(_ urls: UnsafePointer<CChar>) -> Bool {
-    succeeds { _ throws(SQLError) in _ = try NodeAddress.list(ClusterAccess(urls: Bytes(c: urls))) }
+func checkURLs(_ cluster: UnsafePointer<MartletCluster>) -> Bool {
+    succeeds { _ throws(SQLError) in _ = try NodeAddress.list(ClusterAccess(cluster)) }
 }
 
 @_cdecl("martlet_is_running")
@@ -44,8 +44,8 @@ func lockTable(_ number: Int64, _ isStrict: Bool, _ waits: Bool) -> Bool {
         do throws(SQLError) {
             try transaction.lock(table, isStrict: isStrict, waits: waits, at: Stamp(current: 0))
         } catch {
-            // A trigger is local, so it needs neither the newest description nor the right to
-            // write. A statement that changes the description meets this error again.
+            // A trigger that the description already names needs neither its newest version nor
+            // the right to write. A statement that changes the description meets this error again.
             let isDispensable = error.staleTable != nil || error.state == .insufficientPrivilege
             if isStrict || !isDispensable { throw error }
         }
@@ -232,6 +232,8 @@ extension SchemaChange {
             return try dropForeignKey(id: try ForeignKey(request.key).id, from: table)
         case CHANGE_ADD_UNENFORCED: return try addUnenforcedKey(name ?? [], to: table)
         case CHANGE_DROP_UNENFORCED: return try dropUnenforcedKey(name ?? [], from: table)
+        case CHANGE_TRIGGER:
+            return try replaceTrigger(name, by: request.new_name.map(Bytes.init(c:)), in: table)
         case CHANGE_TRUNCATE: return try truncate(table, restartsSequences: false)
         case CHANGE_TRUNCATE_AND_RESTART: return try truncate(table, restartsSequences: true)
         case CHANGE_RENAME_KEY:

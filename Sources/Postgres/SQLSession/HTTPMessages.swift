@@ -8,11 +8,28 @@ package struct ClusterAccess: Equatable, Sendable {
     package let tokenFile: Bytes?
     /// The authorities that sign the certificates of the nodes; nil for those of the system.
     package let authorityFile: Bytes?
+    /// The name of the schema, if its database is only a copy of the one that has attached it.
+    let copiedSchema: Bytes?
 
-    package init(urls: Bytes, tokenFile: Bytes? = nil, authorityFile: Bytes? = nil) {
+    package init(
+        urls: Bytes, tokenFile: Bytes? = nil, authorityFile: Bytes? = nil,
+        copiedSchema: Bytes? = nil
+    ) {
         self.urls = urls
         self.tokenFile = tokenFile
         self.authorityFile = authorityFile
+        self.copiedSchema = copiedSchema
+    }
+
+    /// Precedes every transaction, so that a copy neither reads nor changes the original's rows.
+    package func requireAttachment() throws(SQLError) {
+        guard let copiedSchema else { return }
+        throw SQLError(
+            .objectNotInPrerequisiteState,
+            "schema \(quoted(copiedSchema)) is not attached in this copy of its database",
+            detail: "The original has its rows at \(quoted(urls)).",
+            hint: "Run CALL martlet.attach(schema, url). With the original's URL, both databases "
+                + "read and change the same rows.")
     }
 }
 
@@ -26,7 +43,7 @@ package struct NodeAddress: Hashable, Sendable {
     /// Part of the address, so that a connection is never reused under other authorities.
     package let authorityFile: Bytes?
 
-    /// Reads URLs that are separated by commas.
+    /// Reads URLs that are separated by commas. With authorities, their scheme may be omitted.
     package static func list(_ access: ClusterAccess) throws(SQLError) -> [NodeAddress] {
         let parts = access.urls.split { $0 == ascii(",") || $0 == ascii(" ") }
         let nodes = parts.compactMap { NodeAddress($0, authorityFile: access.authorityFile) }
@@ -46,9 +63,10 @@ package struct NodeAddress: Hashable, Sendable {
     }
 
     private init?(_ url: ArraySlice<UInt8>, authorityFile: Bytes?) {
-        let usesTLS = url.starts(with: "https://".utf8)
-        guard usesTLS || url.starts(with: "http://".utf8) else { return nil }
-        let rest = url.dropFirst(usesTLS ? 8 : 7).dropLast(url.last == ascii("/") ? 1 : 0)
+        let scheme = ["https://", "http://"].first { url.starts(with: $0.utf8) }
+        guard scheme != nil || authorityFile != nil else { return nil }
+        let usesTLS = scheme != "http://"
+        let rest = url.dropFirst(scheme?.utf8.count ?? 0).dropLast(url.last == ascii("/") ? 1 : 0)
         let colon = rest.last == ascii("]") ? nil : rest.lastIndex(of: ascii(":"))
         var name = rest[..<(colon ?? rest.endIndex)]
         let isBracketed = name.first == ascii("[") && name.last == ascii("]")

@@ -31,12 +31,16 @@ def crashes(log):
 class Server:
     """By default it listens only on a socket in the folder `host`."""
 
-    def __init__(self, **settings):
+    def __init__(self, primary=None, **settings):
+        """With a `primary`, it is a physical standby of that server."""
         self.port = str(settings.get("port", os.environ["PGPORT"]))
         self.host = private_folder()
         self.data = self.host / "data"
         command = ["initdb", "-D", self.data, "-U", "postgres", "-A", "trust", "-E", "UTF8"]
         command += ["--locale=C", "--no-sync"]
+        if primary:
+            command = ["pg_basebackup", "-D", self.data, "-h", primary.host, "-p", primary.port]
+            command += ["--write-recovery-conf", "--checkpoint=fast", "--no-sync"]
         subprocess.run(command, cwd=self.host, stdout=subprocess.DEVNULL, check=True, **OWNER)
         shutil.copyfile(
             Path(os.environ["PGHOST"], "pg/postgresql.conf"), self.data / "postgresql.conf"
@@ -60,6 +64,10 @@ class Server:
             command = ["postgres", "-D", self.data, "-k", self.host, *self.options]
             self.process = subprocess.Popen(command, cwd=self.host, stderr=log, **OWNER)
         until(is_ready)
+
+    def stop(self):
+        self.process.send_signal(signal.SIGINT)
+        self.process.wait(PATIENCE)
 
     def crash(self):
         """Every process of the server exits where it is, and the next start recovers."""

@@ -43,6 +43,10 @@ def test_tls(tls_node, certificates, schema):
         tls_node.start()
         assert sql.value("SELECT count(id) FROM t WHERE id IN (1, 2, 99)") == "2"
 
+        address = tls_node.url.removeprefix("https://")
+        sql.run(f"CALL martlet.attach('{schema}', '{address}', NULL, '{certificates}/ca.crt')")
+        assert sql.value("SELECT count(*) FROM t") == "80"
+
         other_name = tls_node.url.replace("127.0.0.1", "localhost")
         for url, authority, reason in [
             (tls_node.url, f"'{certificates}/else.crt'", "not trusted"),

@@ -1,7 +1,7 @@
 // Changes of local objects on which tables in Martlet depend: types, functions, collations and the
 // like. PostgreSQL assumes that a foreign table stores nothing, and lets all of them pass. Here
 // each is refused, or carried out on the descriptions and rows when its statement ends.
-#include "references.h"
+#include "imports.h"
 
 #include "access/genam.h"
 #include "access/htup_details.h"
@@ -104,6 +104,7 @@ static bool changes_a_type(Node *statement) {
 }
 
 static void note_drop(ObjectAddress object) {
+    if (object.classId == TriggerRelationId) note_dropped_trigger(object.objectId);
     Oid relation = relation_of(object);
     if (is_martlet_table(relation))
         effects->tables = list_append_unique_oid(effects->tables, relation);

@@ -1,4 +1,4 @@
-// What this server remembers of objects that have no options: types, sequences and schemas.
+// What this server remembers of types, sequences, schemas and attachments, and no dump copies.
 //
 // They are security labels, because those are transactional and end with their object. SQL cannot
 // set them, since their provider is not registered. So pg_dump has to omit them, which it does
@@ -7,6 +7,7 @@
 
 #include "access/genam.h"
 #include "access/htup_details.h"
+#include "catalog/pg_foreign_server.h"
 #include "catalog/pg_namespace.h"
 #include "catalog/pg_seclabel.h"
 #include "commands/seclabel.h"
@@ -18,8 +19,8 @@ static ObjectAddress address_of(Label label, Oid object) {
     switch (label) {
     case SEQUENCE_ID: return (ObjectAddress){RelationRelationId, object, label};
     case SCHEMA_PROBLEMS:
-    case SCHEMA_SHARES_TYPES:
-    case SCHEMA_IS_RESTORED: return (ObjectAddress){NamespaceRelationId, object, label};
+    case SCHEMA_SHARES_TYPES: return (ObjectAddress){NamespaceRelationId, object, label};
+    case SERVER_DATABASE: return (ObjectAddress){ForeignServerRelationId, object, label};
     default: return (ObjectAddress){TypeRelationId, object, label};
     }
 }

@@ -287,7 +287,6 @@ static void refresh_scope(const Scope *scope) {
     while (run_pass(objects, &imported)) CHECK_FOR_INTERRUPTS();
     foreach (cell, imported) attempt(link_table, lfirst(cell), objects);
     report_problems(scope, objects);
-    if (is_whole(scope)) set_label(SCHEMA_IS_RESTORED, schema, NULL);
 }
 
 void refresh(Oid schema, Oid only) { refresh_scope(&(Scope){.schema = schema, .table = only}); }

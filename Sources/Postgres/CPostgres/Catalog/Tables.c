@@ -1,7 +1,7 @@
 // The local catalog. An attached schema has a foreign server of the same name. Each table is a
 // foreign table whose options have a copy of its description, which is thereby as transactional
 // as its columns.
-#include "references.h"
+#include "imports.h"
 
 #include "access/genam.h"
 #include "access/htup_details.h"
@@ -29,12 +29,18 @@ static ForeignServer *if_martlet(ForeignServer *server) {
 
 bool is_martlet_server(const char *name) { return if_martlet(GetForeignServerByName(name, true)); }
 
-static const MartletCluster *cluster_of(const ForeignServer *server) {
+const MartletCluster *cluster_with(List *options, const char *copied_schema) {
     MartletCluster *cluster = palloc(sizeof(MartletCluster));
-    cluster->urls = option_named(server->options, "url");
-    cluster->token_file = option_named(server->options, "token_file");
-    cluster->tls_ca = option_named(server->options, "tls_ca");
+    cluster->urls = option_named(options, "url");
+    cluster->token_file = option_named(options, "token_file");
+    cluster->tls_ca = option_named(options, "tls_ca");
+    cluster->copied_schema = copied_schema;
     return cluster;
+}
+
+static const MartletCluster *cluster_of(const ForeignServer *server) {
+    return cluster_with(server->options,
+                        is_copied_server(server->serverid) ? server->servername : NULL);
 }
 
 const MartletCluster *schema_cluster(Oid schema) {

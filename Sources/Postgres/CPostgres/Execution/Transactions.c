@@ -101,7 +101,7 @@ static void take_snapshot(const PlannedStmt *plan) {
         if (is_martlet_table(lfirst_oid(cell))) return;
     foreach (cell, fetch_search_path(false)) {
         const MartletCluster *cluster = schema_cluster(lfirst_oid(cell));
-        if (!cluster) continue;
+        if (!cluster || cluster->copied_schema) continue;
         require(martlet_take_snapshot(cluster));
         return;
     }

@@ -3,6 +3,7 @@
 // A row is locked and then read again, so transactions wait for each other as with a local table.
 // If it has changed, PostgreSQL's own recheck (EvalPlanQual) evaluates the statement on the new
 // row. The ctid of a row is its handle in the statement.
+#include "imports.h"
 #include "writes.h"
 
 #include "access/htup_details.h"
@@ -240,6 +241,7 @@ static void begin_modify(ModifyTableState *node, ResultRelInfo *target, List *nu
     EState *estate = node->ps.state;
     Writer *writer = open_writer(target->ri_RelationDesc, estate, estate->es_output_cid);
     target->ri_FdwState = writer;
+    require_triggers(target->ri_RelationDesc, writer->table);
     begin_writing(writer->table, linitial_int(numbers) || has_early_trigger(node));
     writer->node = node;
     if (node->operation != CMD_DELETE) {
@@ -272,6 +274,7 @@ static void begin_copy(ModifyTableState *node, ResultRelInfo *target) {
     Writer *writer = open_writer(target->ri_RelationDesc, node->ps.state,
         GetCurrentCommandId(true));
     target->ri_FdwState = writer;
+    require_triggers(target->ri_RelationDesc, writer->table);
     begin_writing(writer->table, true);
     martlet_note_storing_statement();
     writer->batch_size = batch_rows;

@@ -1,6 +1,6 @@
 // The planner hooks: they give ON CONFLICT its indexes, redirect some functions, and refuse
 // system columns, which would have no meaning. They also turn off the JIT compiler.
-#include "extension.h"
+#include "imports.h"
 
 #include "access/sysattr.h"
 #include "foreign/foreign.h"
@@ -76,6 +76,7 @@ static PlannedStmt *plan_query(Query *query, const char *text, int options,
                                ParamListInfo parameters) {
     const Query *original = query;
     if (OidIsValid(get_foreign_data_wrapper_oid("martlet", true))) {
+        check_dump_query(query, text);
         refuse_system_columns((Node *)query, NIL);
         query = (Query *)redirect_functions((Node *)query);
     }

@@ -1,6 +1,6 @@
 // ALTER TABLE. Its actions run one after the other: each changes the foreign table, then the
 // description, and then fills or validates the rows. Only new types are applied together.
-#include "references.h"
+#include "imports.h"
 
 #include "commands/tablecmds.h"
 #include "parser/parse_coerce.h"
@@ -329,8 +329,9 @@ bool handle_alter_table(const Command *command, AlterTableStmt *statement) {
 
 bool handle_rename(const Command *command, RenameStmt *statement) {
     ObjectType kind = statement->renameType;
-    if (!statement->relation || kind == OBJECT_TRIGGER) return false;
-    if (handle_rename_sequence(command, statement)) return true;
+    if (!statement->relation) return false;
+    if (handle_rename_trigger(command, statement) || handle_rename_sequence(command, statement))
+        return true;
     Oid relation = lock_martlet_table(statement->relation, AccessExclusiveLock);
     if (!OidIsValid(relation))
         return (kind == OBJECT_INDEX || kind == OBJECT_TABLE) &&

@@ -1,6 +1,6 @@
 // CREATE, DROP and TRUNCATE TABLE. PostgreSQL first runs the statement on a foreign table, without
 // the constraints that it refuses there. The description then takes its columns from the catalog.
-#include "references.h"
+#include "imports.h"
 
 #include "executor/spi.h"
 #include "utils/snapmgr.h"
@@ -266,6 +266,7 @@ void truncate_tables(List *relations, DropBehavior behavior UNUSED, bool restart
     foreach (cell, relations) {
         Oid relation = RelationGetRelid((Relation)lfirst(cell));
         require_no_pending_checks(relation, "TRUNCATE");
+        require_triggers(lfirst(cell), read_table(relation));
         change_table(relation, change);
         // CASCADE adds tables that the statement does not name.
         if (effects && restarts_sequences)

@@ -166,7 +166,7 @@ Datum martlet_setval(PG_FUNCTION_ARGS) {
     PreventCommandIfReadOnly("setval()");
     if (is_restoring(get_rel_namespace(oid))) {
         ereport(WARNING, errmsg("sequence \"%s\" keeps its value in Martlet", sequence->name),
-                errhint("To set it, run CALL martlet.refresh() first."));
+                errhint("To set it, run CALL martlet.attach(schema, url) first."));
         PG_RETURN_NULL();
     }
     sequence->value = PG_GETARG_INT64(1);

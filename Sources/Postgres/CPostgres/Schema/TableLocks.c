@@ -2,7 +2,6 @@
 // locks of other statements. The modes that exclude writers also hold on other servers.
 #include "extension.h"
 
-#include "catalog/pg_trigger.h"
 #include "rewrite/rewriteHandler.h"
 #include "storage/lmgr.h"
 
@@ -104,30 +103,4 @@ void handle_lock(const Command *command, const LockStmt *statement) {
     foreach (cell, statement->mode >= ShareLock ? locking.tables : NIL)
         require(martlet_lock_table(read_table(lfirst_oid(cell))->description.id, true,
                                    !statement->nowait));
-}
-
-bool handle_create_trigger(const Command *command, CreateTrigStmt *statement) {
-    // This error has the SQLSTATE of PostgreSQL's own refusal, and adds a hint.
-    if (PG_MAJORVERSION_NUM < 17 && TRIGGER_FOR_TRUNCATE(statement->events) &&
-        is_martlet_table(RangeVarGetRelid(statement->relation, NoLock, true)))
-        ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
-                errmsg("PostgreSQL %d allows no TRUNCATE trigger on a table in Martlet",
-                       PG_MAJORVERSION_NUM),
-                errhint("Use PostgreSQL 17 or later. Or omit TRUNCATE from the trigger, and empty "
-                        "the table with DELETE."));
-    run_locally(command, statement);
-    lock_on_all_servers(RangeVarGetRelid(statement->relation, NoLock, true));
-    return true;
-}
-
-bool handle_drop_trigger(const Command *command, DropStmt *statement) {
-    if (statement->removeType != OBJECT_TRIGGER) return false;
-    run_locally(command, statement);
-    List *name = list_delete_last(list_copy(linitial(statement->objects)));
-    Oid relation = RangeVarGetRelid(makeRangeVarFromNameList(name), NoLock, true);
-    // IF EXISTS neither locks the table nor checks its owner if there is no such trigger.
-    LOCKTAG tag;
-    SET_LOCKTAG_RELATION(tag, MyDatabaseId, relation);
-    if (LockHeldByMe(&tag, AccessExclusiveLock)) lock_on_all_servers(relation);
-    return true;
 }

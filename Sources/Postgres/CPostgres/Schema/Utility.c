@@ -4,7 +4,6 @@
 
 #include "commands/defrem.h"
 #include "commands/tablecmds.h"
-#include "foreign/foreign.h"
 #include "storage/lmgr.h"
 
 bool may_commit, is_declaring_cursor;
@@ -108,22 +107,27 @@ static void refuse_drop(DropStmt *drop) {
     }
 }
 
+// A restored dump may have a publication from before version 1.6.
+static void refuse_publication_of(Oid schema) {
+    if (schema_cluster(schema) && !is_restoring(schema))
+        refuse(psprintf("a publication of the tables in schema \"%s\"", get_namespace_name(schema)),
+               "Name the local ones with FOR TABLE or FOR TABLES IN SCHEMA, and follow those in "
+               "Martlet with /v1/changes.");
+}
+
 // Logical replication reads PostgreSQL's log, which lacks the rows in Martlet.
 static void check_publication(List *objects, bool has_all_tables) {
-    bool omits_tables = has_all_tables && OidIsValid(get_foreign_data_wrapper_oid("martlet", true));
     ListCell *cell;
+    foreach (cell, has_all_tables ? attached_schemas() : NIL)
+        refuse_publication_of(lfirst_oid(cell));
     foreach (cell, objects) {
         PublicationObjSpec *object = lfirst(cell);
         List *path = fetch_search_path(false);
-        if ((object->pubobjtype == PUBLICATIONOBJ_TABLES_IN_SCHEMA &&
-             is_martlet_server(object->name)) ||
-            (object->pubobjtype == PUBLICATIONOBJ_TABLES_IN_CUR_SCHEMA && path &&
-             schema_cluster(linitial_oid(path))))
-            omits_tables = true;
+        if (object->pubobjtype == PUBLICATIONOBJ_TABLES_IN_SCHEMA)
+            refuse_publication_of(get_namespace_oid(object->name, true));
+        if (object->pubobjtype == PUBLICATIONOBJ_TABLES_IN_CUR_SCHEMA && path)
+            refuse_publication_of(linitial_oid(path));
     }
-    if (omits_tables)
-        ereport(WARNING, errmsg("the publication omits the tables in Martlet"),
-                errhint("Watch their keys with /v1/changes."));
 }
 
 static void refuse_unsupported(Node *statement) {
@@ -228,7 +232,7 @@ static bool handle(const Command *command, Node *statement) {
     case T_CreateTrigStmt: return handle_create_trigger(command, (void *)statement);
     case T_DropStmt:
         return handle_drop_table(command, (void *)copyObject(statement)) ||
-               handle_drop_trigger(command, (void *)statement) ||
+               handle_drop_trigger((void *)statement) ||
                handle_drop_index(command, (void *)copyObject(statement));
     default: return false;
     }
@@ -282,7 +286,9 @@ static void process_utility(PlannedStmt *planned, const char *text, bool is_read
     const bool was_inside = is_inside, could_commit = may_commit;
     const bool was_declaring = is_declaring_cursor;
     Effects *const outer_effects = effects;
+    List *const outer_trigger_changes = trigger_changes;
     effects = NULL;
+    trigger_changes = NIL;
     is_inside = true;
     may_commit = !IsInTransactionBlock(context == PROCESS_UTILITY_TOPLEVEL);
     is_declaring_cursor = IsA(statement, DeclareCursorStmt);
@@ -298,11 +304,14 @@ static void process_utility(PlannedStmt *planned, const char *text, bool is_read
         }
         if (is_local || !handle_or_blame_table(&command, statement))
             pass_on(&command, planned, is_read_only);
+        // An ALTER TABLE that drops a trigger with its column has described the table by now.
+        share_trigger_changes();
     }
     PG_FINALLY();
     {
         is_inside = was_inside;
         effects = outer_effects;
+        trigger_changes = outer_trigger_changes;
         may_commit = could_commit;
         is_declaring_cursor = was_declaring;
     }

@@ -36,7 +36,7 @@ void martlet_host_report_table_wait(void);
 
 // The session and its transaction.
 void martlet_last_error(MartletError *error);
-bool martlet_check_urls(const char *urls);
+bool martlet_check_urls(const MartletCluster *cluster);
 // Whether a Swift frame is on the stack.
 bool martlet_is_running(void);
 bool martlet_has_writes(void);

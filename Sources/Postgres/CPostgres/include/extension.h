@@ -30,7 +30,8 @@
 #pragma GCC visibility push(hidden)
 
 // Module.c
-extern int batch_rows;
+typedef enum { DUMP_ROWS, DUMP_DEFINITIONS } DumpContent;
+extern int batch_rows, dump_content;
 extern bool pushes_down, allows_unenforced_keys, fills_defaults;
 // Raises the error of a function of the bridge that has returned false.
 void require(bool succeeded);
@@ -94,6 +95,7 @@ MartletCell *copy_cells(const MartletCell *cells, int count);
 void fill_slot(const Table *table, const MartletRow *row, TupleTableSlot *slot);
 
 // Tables.c
+const MartletCluster *cluster_with(List *options, const char *copied_schema);
 // NULL for a schema that is not attached.
 const MartletCluster *schema_cluster(Oid schema);
 bool is_martlet_server(const char *name);
@@ -283,8 +285,6 @@ ErrorData *take_predicate_error(void);
 // Extends a local lock that excludes writers. It does nothing for a local table.
 void lock_on_all_servers(Oid relation);
 void handle_lock(const Command *command, const LockStmt *statement);
-bool handle_create_trigger(const Command *command, CreateTrigStmt *statement);
-bool handle_drop_trigger(const Command *command, DropStmt *statement);
 
 // Statistics.c
 void install_statistics_hook(void);
@@ -352,8 +352,8 @@ typedef enum {
     TYPE_MAY_REJOIN,
     // This server has called martlet.share_types.
     SCHEMA_SHARES_TYPES,
-    // A dump has attached the schema, and no refresh has followed.
-    SCHEMA_IS_RESTORED,
+    // The database that has attached the schema of a foreign server, or 0 after a restore.
+    SERVER_DATABASE,
 } Label;
 // NULL means no label. A flag has an empty text.
 const char *label_of(Label label, Oid object);

@@ -76,6 +76,30 @@ void keep_local(const SharedObject *type);
 void suspend_sharing(Oid schema);
 bool handle_alter_server(const Command *command, AlterForeignServerStmt *statement);
 
+// Attachments.c
+void install_attachment_hook(void);
+// It includes the copies.
+List *attached_schemas(void);
+// Whether a foreign server stems from a dump or a template, and no attach has followed.
+bool is_copied_server(Oid server);
+// Makes a foreign server belong to a database, or with InvalidOid to none.
+void assign_server(Oid server, Oid database);
+
+// Triggers.c
+// What the running utility statement has done to triggers. `share_trigger_changes` stores it.
+extern List *trigger_changes;
+void share_trigger_changes(void);
+void note_dropped_trigger(Oid trigger);
+// Precedes each write of a table.
+void require_triggers(Relation relation, const Table *table);
+bool handle_create_trigger(const Command *command, CreateTrigStmt *statement);
+bool handle_rename_trigger(const Command *command, RenameStmt *statement);
+bool handle_drop_trigger(DropStmt *statement);
+
+// DumpQueries.c
+// Raises an error if the query shows that pg_dump would omit rows.
+void check_dump_query(const Query *query, const char *text);
+
 // Dumps.c
 // Whether the session restores a dump of an attached schema.
 bool is_restoring(Oid schema);

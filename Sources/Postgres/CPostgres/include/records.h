@@ -43,6 +43,8 @@ typedef struct {
 // The options of an attached schema. A missing one is empty.
 typedef struct {
     const char *urls, *token_file, *tls_ca;
+    // Its name, if this database is only a copy of the one that has attached it.
+    const char *NULLABLE copied_schema;
 } MartletCluster;
 
 typedef enum { FOR_NO_CONSTRAINT, FOR_UNIQUE, FOR_PRIMARY_KEY } MartletConstraint;
@@ -86,7 +88,7 @@ typedef struct {
     int column_count, path_count, foreign_key_count;
     const MartletColumn *columns;
     MartletPath *paths;
-    MartletTexts unenforced_keys, unvalidated_checks;
+    MartletTexts unenforced_keys, unvalidated_checks, triggers;
     // Whether the keys and members have the names of the table and its columns.
     bool is_plain;
 } MartletDescription;
@@ -239,6 +241,7 @@ typedef enum {
     CHANGE_ADD_UNENFORCED,   // name
     CHANGE_DROP_UNENFORCED,  // name
     CHANGE_RENAME_KEY,       // name, new_name
+    CHANGE_TRIGGER,          // the name that is removed, the new_name that is added, or both
     CHANGE_RENAME,           // name
     CHANGE_INITIAL_VALUE,    // value
     CHANGE_RESTORE_LAYOUT,   // allows_steps

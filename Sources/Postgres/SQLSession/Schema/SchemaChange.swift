@@ -116,6 +116,16 @@ package struct SchemaChange {
         return try publish(new, replacing: table)
     }
 
+    /// Removes the name of a trigger, adds one, or does both.
+    package func replaceTrigger(_ old: Bytes?, by name: Bytes?, in table: Table) throws(SQLError)
+        -> Table
+    {
+        var new = table.description
+        new.triggers.removeAll { $0 == old || $0 == name }
+        if let name { new.triggers.append(name) }
+        return try publish(new, replacing: table)
+    }
+
     package func drop(_ table: Table) throws(SQLError) {
         try remove(table)
         try noteLoss(in: table)

@@ -110,6 +110,9 @@ package struct TableDescription: Sendable {
     /// The names of foreign keys that were accepted with a warning. Both kinds share one stored
     /// list, so version 1.0 of the extension cannot read a table with an enforced key.
     package var unenforcedKeys: [Bytes] = []
+    /// The names of the triggers that a server needs to write the table. They have no format of
+    /// their own, so that the servers can be updated one by one.
+    package var triggers: [Bytes] = []
     /// The names of dropped columns, whose members may remain in old rows.
     var dropped: [Bytes] = []
     var layout = RowLayout()
@@ -146,6 +149,7 @@ package struct TableDescription: Sendable {
         self.layout = layout
         (id, typesVersion) = (object["id"]?.string, object["types_version"]?.string)
         columnIDs = object["column_ids"].flatMap(MemberIDs.init)
+        triggers = object["triggers"]?.strings ?? []
         keyName = object["key_name"]?.string
         isClearing = object["state"]?.string != Bytes("ready".utf8)
         guard self.indexes.count == indexes.count, adopt(catalog: text),
@@ -190,6 +194,7 @@ package struct TableDescription: Sendable {
         if let id { object.add("id", JSON(string: id)) }
         if let columnIDs { object.add("column_ids", columnIDs.json) }
         if let typesVersion { object.add("types_version", JSON(string: typesVersion)) }
+        if !triggers.isEmpty { object.add("triggers", JSON(strings: triggers)) }
         return Bytes(object.json.text)
     }
 }

@@ -147,6 +147,7 @@ def test_guards_with_different_versions_fail_only_one_writer(sql, schema, level)
 )
 def test_lock_fails_a_statement_that_is_running(sql, peer, other, statement):
     sql.run(PAUSES)
+    other.run(REFRESH)
     sql.run(statement)
     peer.run("BEGIN; SELECT pg_advisory_xact_lock(1)")
     assert peer.blocks(sql, statement)

@@ -51,12 +51,6 @@ def test_changes_of_types_that_no_row_contradicts(sql):
     assert sql.outcome("ALTER DOMAIN size VALIDATE CONSTRAINT small") == "23514"
 
 
-def test_publication_gets_a_warning(sql, schema):
-    sql.run("BEGIN; CREATE PUBLICATION p FOR TABLES IN SCHEMA CURRENT_SCHEMA")
-    sql.run(f"ALTER PUBLICATION p SET TABLES IN SCHEMA {schema}; ROLLBACK")
-    assert sum("omits the tables" in notice for notice in sql.notices) == 2
-
-
 def test_script_changes_triggers_of_an_outdated_table(sql, other):
     sql.run("CREATE TABLE t (v int)")
     other.run(REFRESH)
@@ -67,4 +61,4 @@ def test_script_changes_triggers_of_an_outdated_table(sql, other):
         "DROP TRIGGER g ON t",
     ]:
         assert other.outcome(statement) == []
-    assert other.outcome("ALTER TABLE t DROP v") == "40001"
+    assert other.run("SELECT v, w FROM t") == []

@@ -6,8 +6,9 @@ import subprocess
 
 import pytest
 from harness import ROOT
-from sessions import PATIENCE, Session
+from sessions import PATIENCE, REFRESH, Session
 
+DUMP_SQL = ROOT / "Sources/Postgres/martlet-dump-sql"
 APPLICATION = r"""
 CREATE SCHEMA app;
 SET search_path = app;
@@ -44,13 +45,25 @@ def run(*command, script=None):
     return done
 
 
+def failure(*command, script=None):
+    done = subprocess.run(
+        command, input=script, capture_output=True, encoding="utf-8", timeout=PATIENCE
+    )
+    assert done.returncode != 0
+    return done.stderr
+
+
+def definitions(database):
+    return f"dbname={database} options='-c martlet.dump=definitions'"
+
+
 def psql(database, script):
     return run("psql", "-XqAt", "-v", "ON_ERROR_STOP=1", database, script=script).stdout
 
 
 def plain_dump(database):
     """Without the random key that protects psql."""
-    return re.sub(r"\n\\(un)?restrict .*", "", run("pg_dump", database).stdout)
+    return re.sub(r"\n\\(un)?restrict .*", "", run("pg_dump", definitions(database)).stdout)
 
 
 @pytest.mark.long
@@ -64,7 +77,7 @@ def test_round_trip():
     psql("stored", plain_dump("origin").replace("CREATE SCHEMA app;", ""))
     for database in ("origin", "stored"):
         psql(database, MORE)
-    dump = run(ROOT / "Sources/Postgres/martlet-dump-sql", "app", "--dbname=stored")
+    dump = run(DUMP_SQL, "app", "--dbname=stored")
     assert dump.stderr == ""
     psql("returned", dump.stdout)
     before, after = (sorted(plain_dump(each).splitlines()) for each in ("origin", "returned"))
@@ -76,16 +89,52 @@ def test_plain_dump_restores_the_server_and_leaves_the_cluster(schema, tmp_path)
         return psql(database, re.sub(r"\bapp\b", schema, script))
 
     psql("postgres", "CREATE DATABASE dumped; CREATE DATABASE by_psql; CREATE DATABASE by_jobs")
-    attach = f"CREATE EXTENSION martlet; CALL martlet.attach('app', '{os.environ['MARTLET_URL']}')"
-    use("dumped", APPLICATION.replace("CREATE SCHEMA app", attach))
+    attach = f"CALL martlet.attach('app', '{os.environ['MARTLET_URL']}')"
+    use("dumped", APPLICATION.replace("CREATE SCHEMA app", f"CREATE EXTENSION martlet; {attach}"))
     dump = plain_dump("dumped")
     assert "SECURITY LABEL" not in dump
-    run("pg_dump", "-Fc", "-f", tmp_path / "dump", "dumped")
+    run("pg_dump", "-Fc", "-f", tmp_path / "dump", definitions("dumped"))
     use("dumped", MORE)
     psql("by_psql", dump)
     run("pg_restore", "--jobs=2", "--dbname=by_jobs", tmp_path / "dump")
-    state = "CALL martlet.refresh(); TABLE martlet.objects ORDER BY name; TABLE app.moods"
+    for options in ([], ["--clean"]):
+        script = run("pg_restore", *options, "-f", "-", tmp_path / "dump").stdout
+        assert "cannot replace attached schema" in failure("psql", "-X", "dumped", script=script)
+    assert use("dumped", "SELECT count(*) FROM app.notes").strip() == "3"
+    state = f"{attach}; TABLE martlet.objects ORDER BY name; TABLE app.moods"
     for database, number in [("by_psql", "4"), ("by_jobs", "5")]:
-        assert use(database, "INSERT INTO app.notes DEFAULT VALUES RETURNING id").strip() == number
         assert use(database, state) == use("dumped", state)
+        assert use(database, "INSERT INTO app.notes DEFAULT VALUES RETURNING id").strip() == number
         assert plain_dump(database) == plain_dump("dumped")
+
+
+def test_dump_has_the_rows_or_fails(schema):
+    url = os.environ["MARTLET_URL"]
+    psql("postgres", f"CREATE DATABASE {schema}")
+    attach = f"CREATE EXTENSION martlet; CALL martlet.attach('{schema}', '{url}')"
+    psql(schema, f"{attach}; CREATE TABLE {schema}.t AS SELECT 'remote' v")
+    psql(schema, "CREATE TABLE public.t AS SELECT 'nearby' v")
+    for options in (
+        [],
+        ["--data-only"],
+        ["-Fc"],
+        ["-t", f"{schema}.t"],
+        ["--serializable-deferrable"],
+    ):
+        message = failure("pg_dump", *options, f"dbname={schema} application_name=nightly")
+        assert "martlet-dump-sql" in message and "martlet.dump=definitions" in message
+    assert "martlet-dump-sql" in failure("pg_dumpall")
+    for options in (["-N", schema], ["-t", "public.t"]):
+        assert "\nnearby\n" in run("pg_dump", *options, schema).stdout
+    assert "\nremote\n" in run("pg_dump", "--include-foreign-data=*", schema).stdout
+
+
+def test_dump_of_an_outdated_server_fails(sql, other, schema):
+    other.run("CREATE TABLE t AS SELECT 'remote' v")
+    assert "martlet.refresh()" in failure(DUMP_SQL, schema)
+    sql.run(REFRESH)
+    assert "\nremote\n" in run(DUMP_SQL, schema).stdout
+    trigger = "BEFORE UPDATE ON t EXECUTE FUNCTION suppress_redundant_updates_trigger()"
+    other.run(f"CREATE TRIGGER g {trigger}")
+    sql.run(REFRESH)
+    assert 'lacks trigger "g"' in failure(DUMP_SQL, schema)

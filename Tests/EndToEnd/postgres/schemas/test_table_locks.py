@@ -24,7 +24,7 @@ def tables(sql, other):
 def test_statements_that_make_writers_wait(sql, other, level):
     sql.run(f"CREATE INDEX i ON t (v); CREATE TRIGGER g {TRIGGER}")
     sql.run("CREATE VIEW inside AS TABLE t; CREATE VIEW outside AS SELECT EXISTS (TABLE inside)")
-    other.run(REFRESH)
+    other.run(f"{REFRESH}; CREATE TRIGGER g {TRIGGER}")
     strong = [ADD, "ALTER TABLE t DROP v CASCADE", "ALTER TABLE t RENAME TO n", "TRUNCATE t"]
     strong += ["DROP TABLE t CASCADE", "DROP INDEX i", "CREATE INDEX IF NOT EXISTS i ON t (v)"]
     strong += [f"CREATE TRIGGER h {TRIGGER}", "DROP TRIGGER g ON t", "LOCK t IN SHARE MODE"]
