@@ -68,6 +68,7 @@ struct UndoCommand: AsyncParsableCommand {
         }
         if all { request.add("all", true) }
         request.add("version", version)
+        try await refuseSeparation(to: version, at: server)
         if all, !dryRun, !yes { try await confirm(request, version, at: server) }
         let outcome: UndoOutcome
         do throws(CommandFailure) {
@@ -83,6 +84,16 @@ struct UndoCommand: AsyncParsableCommand {
         }
         if !json { show(outcome, at: server) }
         if outcome.isEmpty { try await explainEmptyUndo(to: version, at: server) }
+    }
+
+    private func refuseSeparation(to version: String, at server: NodeClient) async throws {
+        var range = KeyRange(prefix: Key(try form.bytes(prefix ?? "", "the prefix")))
+        if let key { range = KeyRange(only: Key(try form.key(key).bytes)) }
+        try await SQLTables(at: server).refuseSeparation(in: range, version: UInt64(version)) {
+            server.keyCommand(
+                "undo --to \(version) --prefix \(shellQuoted($0)) --dry-run",
+                because: "shows an undo of the whole schema")
+        }
     }
 
     private func show(_ outcome: UndoOutcome, at server: NodeClient) {
