@@ -11,7 +11,7 @@ from datetime import timedelta
 from typing import ClassVar, Final, Literal, TypeVar
 
 from ._commands import Commands
-from ._credentials import Credentials, TokenFunction, warning_of_missing_secret
+from ._credentials import Credentials, TokenFunction
 from ._event_loop import EventLoop
 from ._facade import adapted, awaited, blocking, unchanged
 from ._follow import AsyncFollowedQuery, FollowedQuery
@@ -22,7 +22,7 @@ from ._request import Request
 from ._runtime import Blocking, Runtime, iterate, run
 from ._transaction import AsyncTransaction, Attempt, Transaction
 from ._transport import TIMEOUT_SECONDS_MAX, Transport
-from ._values import Data, Json, Seconds, to_fraction
+from ._values import UNSET, Data, Json, Seconds, Unset, to_fraction
 from ._watch import AsyncWatch, Follower, Watch
 
 DEFAULT_URL: Final = "http://127.0.0.1:7171"
@@ -38,16 +38,15 @@ class BaseClient:
     #: The clients from which this one is derived, directly or not.
     _origins: tuple[weakref.ref[BaseClient], ...] = ()
 
-    @warning_of_missing_secret
     def __init__(
         self,
         url: str | Iterable[str] | None = None,
         *,
         timeout: float | timedelta = 30,
         tls_ca: str | os.PathLike[str] | None = None,
-        token: str | TokenFunction | None = None,
-        token_file: str | os.PathLike[str] | Literal[False] | None = None,
-        authorization: str | None = None,
+        token: str | TokenFunction | Unset | None = UNSET,
+        token_file: str | os.PathLike[str] | Literal[False] | Unset | None = UNSET,
+        authorization: str | Unset | None = UNSET,
     ) -> None:
         if url is None:
             url = os.environ.get("MARTLET_URL") or DEFAULT_URL
@@ -146,9 +145,12 @@ class Client(BaseClient):
     `url` is one address, several with commas, or a list; the default is `MARTLET_URL`.
     `timeout` limits each request with all its attempts, in seconds.
     `tls_ca` is a PEM file of the authorities to trust; the default is `MARTLET_TLS_CA`, or else
-    those of the system. `token` is the secret of a token, and `token_file` a file with it; the
-    default is the file in `MARTLET_TOKEN_FILE`, unless `token_file` is `False`. `authorization` is
-    sent as the header of this name. `token` may also be a function that returns the current
+    those of the system. With such a file, the default scheme is `https`, and only loopback may
+    have `http`.
+
+    `token` is the secret of a token, and `token_file` a file with it. `authorization` is sent as
+    the header of this name. None sends no token, and only a client without any of the three
+    arguments uses `MARTLET_TOKEN_FILE`. `token` may also be a function that returns the current
     secret, for `AsyncClient` also an asynchronous one. It is called for the first request of a
     call, and after a refusal. A call continues only with a secret of the same token, or a JWT of
     its subject.

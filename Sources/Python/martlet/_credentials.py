@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-import functools
 import hashlib
 import inspect
 import math
 import os
 import re
 import time
-import warnings
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
-from typing import Any, Final, Literal, TypeVar, cast
+from typing import Any, Final, Literal
 
 from ._errors import AccessDenied
 from ._runtime import Runtime, Stopped
+from ._values import UNSET, Unset
 
 #: The longest secret that a node accepts.
 SECRET_BYTES_MAX: Final = 256
@@ -28,7 +27,6 @@ SECRETS_MAX: Final = 256
 ROTATION_SECONDS: Final = 6
 
 TokenFunction = Callable[[], str | Awaitable[str]]
-_Initializer = TypeVar("_Initializer", bound=Callable[..., None])
 
 
 @dataclass
@@ -85,11 +83,17 @@ class Credentials:
 
     @staticmethod
     def of(
-        token: str | TokenFunction | None,
-        token_file: str | os.PathLike[str] | Literal[False] | None,
-        authorization: str | None,
+        token: str | TokenFunction | Unset | None,
+        token_file: str | os.PathLike[str] | Literal[False] | Unset | None,
+        authorization: str | Unset | None,
     ) -> Credentials:
-        path = None if token_file is False else token_file
+        # History if None selected the variable: (1) a server passes on the token of each visitor;
+        # (2) one has none; (3) that visitor gets the rights of the server's own file.
+        if token is UNSET and token_file is UNSET and authorization is UNSET:
+            token_file = os.environ.get("MARTLET_TOKEN_FILE") or None
+        token = None if token is UNSET else token
+        authorization = None if authorization is UNSET else authorization
+        path = None if token_file is UNSET or token_file is False else token_file
         if sum(given is not None for given in (token, path, authorization)) > 1:
             raise ValueError("Give only one of token, token_file and authorization.")
         if authorization is not None:
@@ -100,7 +104,6 @@ class Credentials:
             return credentials
         if token is not None:
             return Credentials(_bearer(token, "token"))
-        path = os.environ.get("MARTLET_TOKEN_FILE") or None if token_file is None else path
         if path is None:
             return Credentials(None)
         if re.match(r"mlt_[0-9a-f]{16}|eyJ[\w-]+\.ey[\w-]+\.", os.fspath(path)):
@@ -166,27 +169,6 @@ async def _call(function: TokenFunction, runtime: Runtime, seconds: float) -> st
     except Exception as cause:
         message = f"Check the token function, which has returned no secret: {cause!r}"
         raise AccessDenied(message, {"code": "unauthenticated"}) from cause
-
-
-def warning_of_missing_secret(initialize: _Initializer) -> _Initializer:
-    """Warns if a secret that is given as `None`, such as a visitor's, becomes that of the process.
-
-    `None` is also the default, so it cannot be refused, and only a wrapper sees that it was given.
-    """
-
-    @functools.wraps(initialize)
-    def checked(*arguments: Any, **options: Any) -> None:
-        names = options.keys() & {"token", "authorization"}
-        is_missing = names and all(options.get(name) is None for name in (*names, "token_file"))
-        if is_missing and os.environ.get("MARTLET_TOKEN_FILE"):
-            warnings.warn(
-                "The given secret is None, so this client has the rights of MARTLET_TOKEN_FILE. "
-                "Add token_file=False to send no token, or omit the argument to use that file.",
-                stacklevel=2,
-            )
-        initialize(*arguments, **options)
-
-    return cast(_Initializer, checked)
 
 
 def digest_of(header: str | None) -> str:

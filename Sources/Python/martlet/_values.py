@@ -27,8 +27,8 @@ COUNTER_BITS: Final = 18
 
 
 class Unset(enum.Enum):
-    """The default of a condition. It is not None, because a condition that is None by mistake
-    must not turn into an unconditional write."""
+    """The default of a condition or a secret. It is not None, because one that is None by mistake
+    must not turn into an unconditional write, or into the secret of the process."""
 
     UNSET = enum.auto()
 

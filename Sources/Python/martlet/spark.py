@@ -12,7 +12,7 @@ import dataclasses
 import json
 import time
 from collections.abc import Iterator, Mapping
-from typing import Any, Final
+from typing import Final
 
 import pyarrow as pa
 from pyspark.sql import DataFrame, SparkSession
@@ -35,7 +35,7 @@ from ._analytics.query import KEY, VERSION, Query
 from ._analytics.row_writer import RowWriter
 from ._client import Client
 from ._transport import jitter
-from ._values import Json
+from ._values import UNSET, Json
 
 __all__ = ["register"]
 
@@ -70,7 +70,8 @@ def data_frame(
         "url": client.url,
         "timeout": client.timeout,
         "tls_ca": client.tls_ca,
-        "authorization_secret": client.authorization,
+        # Without the option, the executors would use their own token.
+        "authorization_secret": client.authorization or "",
         "table": planned.name,
         "separator": planned.separator,
         "at": query.version,
@@ -231,11 +232,12 @@ def _client(options: Mapping[str, str], own: tuple[str, ...]) -> Client:
             raise ValueError(f"{name!r} is no option here. Use one of {', '.join(known)}.")
     if "table" not in options:
         raise ValueError('Name the table in an option, such as table="shop/orders".')
+    header = options.get("authorization_secret", UNSET)
     return Client(
         options.get("url"),
         timeout=float(options.get("timeout", JOB_TIMEOUT_SECONDS)),
         tls_ca=options.get("tls_ca"),
-        **_authorized(options.get("authorization_secret")),
+        authorization=header or None,
     )
 
 
@@ -243,16 +245,12 @@ def _shuffled(client: Client) -> Client:
     """Each task begins at another node, so that all nodes share the work of responding."""
     urls = client.url.split(",")
     jitter.shuffle(urls)
-    options = _authorized(client.authorization)
-    shuffled = Client(urls, timeout=client.timeout, tls_ca=client.tls_ca, **options)
+    shuffled = Client(
+        urls, timeout=client.timeout, tls_ca=client.tls_ca, authorization=client.authorization
+    )
     if client._transport.credentials.is_renewable:
         shuffled._transport.take_credentials(client._transport)
     return shuffled
-
-
-def _authorized(header: str | None) -> dict[str, Any]:
-    """A job without a secret of its own is meant to use `MARTLET_TOKEN_FILE`."""
-    return {} if header is None else {"authorization": header}
 
 
 def _names(text: str) -> list[str]:

@@ -22,20 +22,24 @@ def secured(new_cluster, file):
     return cluster
 
 
-@pytest.mark.filterwarnings("error::UserWarning")
-@pytest.mark.parametrize("name", ["token", "authorization"])
+@pytest.mark.parametrize("name", ["token", "token_file", "authorization"])
 @pytest.mark.parametrize("kind", [martlet.Client, martlet.AsyncClient])
-def test_a_missing_secret_never_gets_that_of_the_process_silently(kind, name, file, monkeypatch):
-    monkeypatch.delenv("MARTLET_TOKEN_FILE", raising=False)
-    assert kind(**{name: None}).authorization is None
+def test_only_an_omitted_secret_is_that_of_the_process(kind, name, file, monkeypatch):
     file.write_text("own")
     monkeypatch.setenv("MARTLET_TOKEN_FILE", str(file))
     assert kind().authorization == "Bearer own"
-    assert kind(**{name: None}, token_file=False).authorization is None
-    assert kind(**{name: "visitor"}, token_file=False).authorization.endswith("visitor")
-    with pytest.warns(UserWarning, match="token_file=False") as caught:
-        assert kind(**{name: None}).authorization == "Bearer own"
-    assert __file__ in [each.filename for each in caught]
+    visitor = kind(**{name: None})
+    assert visitor.authorization is None
+    assert pickle.loads(pickle.dumps(visitor)).authorization is None
+    assert kind(token_file=False).authorization is None
+    assert kind(**{name: None} | {"token": "visitor"}).authorization == "Bearer visitor"
+
+
+def test_a_visitor_without_a_token_is_refused(secured, file, monkeypatch):
+    monkeypatch.setenv("MARTLET_TOKEN_FILE", str(file))
+    martlet.Client(secured[0].url).put("private", "1")
+    with pytest.raises(martlet.AccessDenied):
+        martlet.Client(secured[0].url, token=None).get("private")
 
 
 def test_a_pipe_is_read_once_and_a_jwt_is_no_file(secured):
