@@ -1,6 +1,6 @@
 // The `Authorization` header of a client. No message contains a secret.
 import { need } from "./arguments.js";
-import { MartletError, isBrowser, nodeProcess } from "./errors.js";
+import { MartletError, isBrowser, permittedVariable } from "./errors.js";
 import { setAlarm } from "./waiting.js";
 
 /**
@@ -24,16 +24,6 @@ import { setAlarm } from "./waiting.js";
 
 /** The secrets that a client remembers. A function may return that of each visitor. */
 const SECRETS_MAX = 256;
-
-/**
- * Returns an environment variable, unless Deno would have to ask the user for it.
- * @param {string} variable @returns {string | undefined}
- */
-function permittedVariable(variable) {
-  const permission = Reflect.get(globalThis, "Deno")?.permissions
-    .querySync({ name: "env", variable });
-  return permission && permission.state !== "granted" ? undefined : nodeProcess?.env?.[variable];
-}
 
 /** @param {unknown} secret @param {string} advice */
 function toBearer(secret, advice) {

@@ -34,6 +34,16 @@ export const nodeProcess = Reflect.get(globalThis, "process");
 export const isBrowser = !("Deno" in globalThis) &&
   ("location" in globalThis || !nodeProcess?.versions?.node);
 
+/**
+ * Returns an environment variable, unless Deno would have to ask the user for it.
+ * @param {string} variable @returns {string | undefined}
+ */
+export function permittedVariable(variable) {
+  const permission = Reflect.get(globalThis, "Deno")?.permissions
+    .querySync({ name: "env", variable });
+  return permission && permission.state !== "granted" ? undefined : nodeProcess?.env?.[variable];
+}
+
 /** A request has failed. A write then had no effect, unless the code is `outcome_unknown`. */
 export class MartletError extends Error {
   /** @param {Fields} problem @param {unknown} [cause] */
@@ -66,7 +76,8 @@ export function noResponse(base, cause) {
   const reason = cause?.name === "AbortError" ? "timeout"
     : cause?.cause?.code ?? cause?.cause?.message ?? cause?.message;
   const detail = `No response from ${base}: ${reason}. Check that the node runs, and its address` +
-    (isBrowser ? ". A page of another origin needs --allow-origin." : " and certificate.");
+    (isBrowser ? ". A page of another origin needs --allow-origin."
+      : " and certificate. Node.js trusts the authorities in NODE_EXTRA_CA_CERTS.");
   return new MartletError({ code: "no_response", detail }, cause);
 }
 

@@ -2,7 +2,9 @@
 import { need } from "./arguments.js";
 import { attempt } from "./attempt.js";
 import { Caller } from "./credentials.js";
-import { MartletError, classify, isBrowser, isDenial, isFinal, moreTelling } from "./errors.js";
+import {
+  MartletError, classify, isBrowser, isDenial, isFinal, moreTelling, permittedVariable,
+} from "./errors.js";
 import { parserOf, writeJSON } from "./json.js";
 import { Renewal } from "./renewal.js";
 import { toBase64, toBinary } from "./values.js";
@@ -56,6 +58,8 @@ const REPEAT_MS_MAX = 23 * 3600 * 1000;
 const TURNS = { requests: 64, locks: 64 };
 /** Without TLS a browser has six connections to a node. One is left for a watch. */
 const FEW_TURNS = { requests: 4, locks: 1 };
+/** The hosts of this machine, as `URL` spells them. */
+const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::(1|ffff:7f[\da-f]{2}:[\da-f]+)\])$/;
 
 /**
  * The writes behind errors. A logged error shows neither a value nor a secret.
@@ -89,10 +93,18 @@ export function toTimeout(seconds) {
 
 /** @param {string | URL} address */
 export function toBase(address) {
-  const text = String(address).trim();
+  const [given, expectsTLS] = [String(address).trim(), permittedVariable("MARTLET_TLS_CA")];
+  const text = expectsTLS && !given.includes("://") ? `https://${given}` : given;
   const advice = "Give addresses such as http://127.0.0.1:7171, without a user or a query.";
   need(/^https?:\/\/[^/@?#]+(\/[^?#]*)?$/i.test(text) || (isBrowser && /^[./]/.test(text)), advice);
-  return new URL(text, globalThis.location?.href).href.replace(/\/+$/, "");
+  const { href, protocol, hostname, pathname } = new URL(text, globalThis.location?.href);
+  need(!expectsTLS || protocol === "https:" || LOOPBACK.test(hostname),
+    `${text} has no TLS, although MARTLET_TLS_CA names an authority. Begin it with https://, ` +
+    "or unset the authority for a cluster without TLS.");
+  // Below a key space, a node would take the route of each write for a key, and store it.
+  const route = /\/v1\/(kv|raw)(\/.*)?$/.exec(pathname)?.[0];
+  need(!route, `${text} is no address of a node. Leave out ${route}.`);
+  return href.replace(/\/+$/, "");
 }
 
 /** @param {Call} call @param {unknown} cause */

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import ipaddress
 import os
 import re
 import selectors
@@ -36,12 +37,17 @@ class Connections:
     it is held: `append` and `pop` of a deque are atomic."""
 
     def __init__(self, url: str, tls_ca: str | None) -> None:
-        parts = urlsplit(url)
+        parts = urlsplit(f"https://{url}" if tls_ca and "://" not in url else url)
         if parts.username is not None:
             raise ValueError("An address must not contain a user name. Use token=.")
         has_rest = parts.query or parts.fragment
         if parts.scheme not in ("http", "https") or not parts.hostname or has_rest:
             raise ValueError(f"{url!r} is no address of a node. Write it as http://host:7171.")
+        if tls_ca and parts.scheme == "http" and not _is_loopback(parts.hostname):
+            raise ValueError(
+                f"{url!r} has no TLS, although tls_ca or MARTLET_TLS_CA names an authority. Begin "
+                "it with https://, or unset the authority for a cluster without TLS."
+            )
         #: The path under which a proxy serves the node. A comma would divide a list of addresses.
         self.path = quote(parts.path.rstrip("/"), safe="/%:@!$&'()*+;=")
         # Below a key space, a node would take the route of each write for a key, and store it.
@@ -76,6 +82,14 @@ class Connections:
 
     def close(self) -> None:
         _close_all(self._idle)
+
+
+def _is_loopback(host: str) -> bool:
+    try:
+        address = ipaddress.ip_address(host)
+    except ValueError:
+        return host == "localhost"
+    return (getattr(address, "ipv4_mapped", None) or address).is_loopback
 
 
 def _pop(idle: deque[_Idle]) -> _Idle | None:

@@ -44,6 +44,14 @@ def test_the_token_comes_from_a_file(settings, in_node, tmp_path):
     assert in_node("token_files.js", "readEachSecret", file=str(tmp_path / "token"), **settings)
 
 
+def test_with_an_authority_only_loopback_is_reached_without_tls(in_node):
+    complete = ["https://node.invalid", "http://localhost:1", "http://127.0.0.2", "http://[::1]"]
+    refused = ["http://node.invalid", "https://node.invalid,HTTP://127.0.0.1.invalid"]
+    addresses = {"accepted": ["node.invalid:7171", *complete], "refused": refused}
+    origins = in_node("authorities.js", "originsWithAuthority", **addresses)
+    assert origins == ["https://node.invalid:7171", *complete]
+
+
 def test_a_refused_connection_is_certain_in_deno(in_node):
     assert in_node("deno.js", "codesOfFailedWrites") == ["no_response", "outcome_unknown"]
 

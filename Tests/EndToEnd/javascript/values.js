@@ -155,6 +155,7 @@ export async function aMistakeSendsNothing(db, { url }) {
     () => db.repeat(new Error()),
     () => new Client(url, { timeout: 5000 }),
     () => new Client(url.replace("//", "//user:secret@")),
+    () => new Client(`${url}/v1/kv/`),
     () => new Decimal('1,"admin":true'),
   ]) await fails("TypeError", mistake);
   equal(seen, []);

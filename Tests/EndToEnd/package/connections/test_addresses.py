@@ -31,3 +31,16 @@ def test_every_kind_of_request_stays_below_the_path(node, programs, monkeypatch,
 def test_a_route_of_the_node_is_no_address(node, path):
     with pytest.raises(ValueError, match="Leave out /v1"):
         martlet.Client(node.url + path)
+
+
+def test_with_an_authority_only_loopback_is_reached_without_tls(monkeypatch):
+    # A client connects only for its first request, and reads the file only for TLS.
+    for url in "http://node.invalid", "http://localhost,HTTP://127.0.0.1.invalid":
+        assert martlet.Client(url).url == url.lower()
+        with pytest.raises(ValueError, match="https://"):
+            martlet.Client(url, tls_ca="ca.crt")
+    monkeypatch.setenv("MARTLET_TLS_CA", "ca.crt")
+    with pytest.raises(ValueError, match="unset the authority"):
+        martlet.snapshot("http://node.invalid")
+    local = "http://localhost:1,http://127.0.0.2,http://[::1]:1,http://[::ffff:127.0.0.1]"
+    assert martlet.Client(local).url == local

@@ -168,6 +168,7 @@ def test_tls_verifies_the_authority_and_the_name(start, tmp_path, monkeypatch):
     with pytest.raises(martlet.UntrustedCertificate):
         martlet.Client(url.replace("127.0.0.1", "localhost")).put("a", "2")
     assert martlet.Client(url).get("a").text == "1"
+    assert martlet.Client(url.removeprefix("https://")).get("a").text == "1"
 
     async def large():
         async with martlet.AsyncClient(url) as db, await db.watch() as watch:
