@@ -8,6 +8,8 @@ extension Client {
     /// Declares an index on the JSON values of a prefix, unless the same one exists. After a
     /// failure it may exist, and the call may be repeated.
     /// - Parameters:
+    ///   - prefix: an index has no variables, so a string with `{name}` is refused. Pass bytes for
+    ///     keys that have such braces.
     ///   - columns: members and their types, as in `tags:json,likes:int64`.
     ///   - descending: the columns that queries sort downwards, as in `likes`.
     ///   - conditions: only rows that meet all of these are indexed. Each column has its type, as
@@ -21,12 +23,14 @@ extension Client {
         wait: Bool = true
     ) async throws -> Index {
         let target = try Index.target(of: name)
+        let call = forCall()
         let body = try Index.definition(
-            prefix: prefix.keyBytes, columns: columns, descending: descending,
-            where: conditions.map { try $0.text.get() }, isPerFolder: perFolder, isUnique: unique)
+            prefix: prefix.keyBytes, isPrefixText: prefix is String, columns: columns,
+            keepsSpaces: await call.hasNamesWithSpaces(columns, in: .prefix(prefix), at: nil),
+            descending: descending, where: conditions.map { try $0.text.get() },
+            isPerFolder: perFolder, isUnique: unique)
         let request = ClientRequest(
             "PUT", target, headers: [ClientHeader("content-type", "application/json")], body: body)
-        let call = forCall()
         let declared = try Index(try await call.pool.read(request))
         guard wait else { return declared }
         let index = try await call.poll(declared, at: target, while: "building")
@@ -146,23 +150,31 @@ extension Client {
         }
 
         /// The body that declares an index.
+        /// - Parameters:
+        ///   - isPrefixText: sends the prefix as text, in which the node refuses a variable.
+        ///   - keepsSpaces: whether the spaces after the commas of the lists belong to the names.
         package static func definition(
-            prefix: [UInt8], columns: String, descending: String,
-            where conditions: [QueryText.Condition], isPerFolder: Bool, isUnique: Bool
+            prefix: [UInt8], isPrefixText: Bool = false, columns: String, keepsSpaces: Bool = false,
+            descending: String, where conditions: [QueryText.Condition], isPerFolder: Bool,
+            isUnique: Bool
         ) throws -> [UInt8] {
-            let columns = try QueryText(columns: withoutSpaces(Bytes(columns.utf8))).columns
-            let descending = QueryText.names(in: withoutSpaces(Bytes(descending.utf8)))
+            let columns = try QueryText(columns: list(columns, keepsSpaces: keepsSpaces)).columns
+            let descending = QueryText.names(in: list(descending, keepsSpaces: keepsSpaces))
             guard Set(descending).isSubset(of: columns.map(\.name)) else {
                 throw MartletError(
                     argument: "Only columns of the index can be descending. Name them without "
                         + "their types.")
             }
-            let list = columns.map {
+            let members = columns.map {
                 fields(of: $0).with("descending", flag: descending.contains($0.name))
             }
             // Earlier releases refuse `where` even if it is empty.
             let filters = conditions.isEmpty ? nil : try conditions.map(fields(ofCondition:))
-            return SentObject().with("prefix", bytes: prefix).with("columns", list: list)
+            let keys =
+                isPrefixText
+                ? SentObject().with("prefix", text: String(decoding: prefix, as: UTF8.self))
+                : SentObject().with("prefix", bytes: prefix)
+            return keys.with("columns", list: members)
                 .with("where", json: filters.map(SentObject.array))
                 .with("per_folder", flag: isPerFolder).with("unique", flag: isUnique).json
         }

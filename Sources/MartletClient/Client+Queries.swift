@@ -110,9 +110,7 @@ extension Client {
             throw MartletError(argument: "whereAny needs a condition. Pass nil for all rows.")
         }
         let keepsSpaces = try await hasNamesWithSpaces(given.columns, in: given.keys, at: version)
-        func list(_ text: String) -> Bytes {
-            keepsSpaces ? Bytes(text.utf8) : Self.withoutSpaces(Bytes(text.utf8))
-        }
+        func list(_ text: String) -> Bytes { Self.list(text, keepsSpaces: keepsSpaces) }
         var text = try QueryText(columns: list(given.columns))
         text.selection = given.select.map { QueryText.names(in: list($0)) }
         text.conditions = try given.conditions.map { try $0.text.get() }
@@ -138,7 +136,7 @@ extension Client {
     /// Whether the spaces after the commas of a list of columns belong to the names of members.
     ///
     /// Only the values can tell. The first page that has a member with either spelling decides.
-    private func hasNamesWithSpaces(_ columns: String, in keys: Keys, at version: Version?)
+    func hasNamesWithSpaces(_ columns: String, in keys: Keys, at version: Version?)
         async throws -> Bool
     {
         let spaced = try QueryText(columns: Bytes(columns.utf8)).columns.map(\.name)
@@ -164,8 +162,12 @@ extension Client {
 
     private static let space = UInt8(ascii: " ")
 
+    static func list(_ text: String, keepsSpaces: Bool) -> Bytes {
+        keepsSpaces ? Bytes(text.utf8) : withoutSpaces(Bytes(text.utf8))
+    }
+
     /// Removes the spaces that precede the items of a list.
-    static func withoutSpaces(_ list: Bytes) -> Bytes {
+    private static func withoutSpaces(_ list: Bytes) -> Bytes {
         Bytes(QueryText.names(in: list).map { $0.drop { $0 == space } }.joined(separator: ",".utf8))
     }
 }

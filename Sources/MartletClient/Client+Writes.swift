@@ -8,15 +8,17 @@ extension Client {
     @discardableResult
     public func put(
         _ key: any MartletKey, _ value: any Encodable, ttl: Duration? = nil,
-        ifVersion: Version? = nil, ifAbsent: Bool = false
+        ifVersion: Version? = anyVersion, ifAbsent: Bool = false
     ) async throws -> Version {
-        let conditions = Self.conditions(key, ifVersion) + (ifAbsent ? [.absent(key)] : [])
+        let conditions = try Self.conditions(key, ifVersion) + (ifAbsent ? [.absent(key)] : [])
         return try await write(.put(key, value, ttl: ttl), if: conditions).version
     }
 
     /// Deletes a key, if it has a value.
     @discardableResult
-    public func delete(_ key: any MartletKey, ifVersion: Version? = nil) async throws -> Version {
+    public func delete(_ key: any MartletKey, ifVersion: Version? = anyVersion) async throws
+        -> Version
+    {
         try await write(.delete(key), if: Self.conditions(key, ifVersion)).version
     }
 
@@ -36,7 +38,7 @@ extension Client {
     @discardableResult
     public func merge(
         _ key: any MartletKey, _ patch: any Encodable, create: Bool = false, ttl: Duration? = nil,
-        ifVersion: Version? = nil, onHint: (String) -> Void = { _ in }
+        ifVersion: Version? = anyVersion, onHint: (String) -> Void = { _ in }
     ) async throws -> Version {
         let operation = try Operation.merge(key, patch, create: create, ttl: ttl)
         return try await writePatch(operation, of: key, ifVersion: ifVersion, onHint).version
@@ -46,7 +48,7 @@ extension Client {
     @discardableResult
     public func merge(
         _ key: any MartletKey, _ patch: any Encodable, create: Bool = false, ttl: Duration? = nil,
-        ifVersion: Version? = nil, returnEntry: Bool, onHint: (String) -> Void = { _ in }
+        ifVersion: Version? = anyVersion, returnEntry: Bool, onHint: (String) -> Void = { _ in }
     ) async throws -> (version: Version, entry: Entry?) {
         let operation = try Operation.merge(
             key, patch, create: create, ttl: ttl, returnEntry: returnEntry)
@@ -57,7 +59,7 @@ extension Client {
     @discardableResult
     public func patch(
         _ key: any MartletKey, _ steps: [Step], create: Bool = false, ttl: Duration? = nil,
-        ifVersion: Version? = nil, onHint: (String) -> Void = { _ in }
+        ifVersion: Version? = anyVersion, onHint: (String) -> Void = { _ in }
     ) async throws -> Version {
         let operation = Operation.patch(key, steps, create: create, ttl: ttl)
         return try await writePatch(operation, of: key, ifVersion: ifVersion, onHint).version
@@ -67,7 +69,7 @@ extension Client {
     @discardableResult
     public func patch(
         _ key: any MartletKey, _ steps: [Step], create: Bool = false, ttl: Duration? = nil,
-        ifVersion: Version? = nil, returnEntry: Bool, onHint: (String) -> Void = { _ in }
+        ifVersion: Version? = anyVersion, returnEntry: Bool, onHint: (String) -> Void = { _ in }
     ) async throws -> (version: Version, entry: Entry?) {
         let operation = Operation.patch(
             key, steps, create: create, ttl: ttl, returnEntry: returnEntry)
@@ -173,8 +175,15 @@ extension Client {
         return (outcome.version, outcome.results.first?.entry)
     }
 
-    private static func conditions(_ key: any MartletKey, _ version: Version?) -> [Comparison] {
-        version.map { [.version(key, $0)] } ?? []
+    private static func conditions(_ key: any MartletKey, _ version: Version?) throws
+        -> [Comparison]
+    {
+        guard let version else {
+            throw MartletError(
+                argument: "ifVersion is nil. Pass 0 for a key that must have no value, as in "
+                    + "entry?.version ?? 0, or Client.anyVersion for a write without a condition.")
+        }
+        return version == anyVersion ? [] : [.version(key, version)]
     }
 
     private func request(

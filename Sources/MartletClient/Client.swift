@@ -12,14 +12,28 @@ public struct Client: Sendable {
     private(set) var pool: NodePool
     let conflictTurns = ConflictTurns()
 
-    /// Checks the arguments. The first call connects.
+    /// The default of `ifVersion`, with which a write has no condition. It is not nil, because a
+    /// version that is nil by mistake must not turn into an unconditional write.
+    public static let anyVersion = Version.max
+
+    /// Checks the arguments. The first call connects, with the token in `MARTLET_TOKEN_FILE`.
     /// - Parameters:
     ///   - urls: the addresses of the nodes; by default `MARTLET_URL`, or `http://127.0.0.1:7171`.
-    ///   - token: the secret of a token; by default that in `MARTLET_TOKEN_FILE`, as `tokenFile`.
     ///   - tlsCA: a PEM file of trusted authorities; by default `MARTLET_TLS_CA`, or the system's.
+    ///     With such a file, the default scheme is `https`, and only loopback may have `http`.
     ///   - timeout: the time for a request with all its attempts.
+    public init(_ urls: [String]? = nil, tlsCA: String? = nil, timeout: Duration = .seconds(30))
+        throws
+    {
+        let variable = "MARTLET_TOKEN_FILE"
+        let given = try Self.setting(variable).map { try GivenToken(file: $0, name: variable) }
+        try self.init(urls, given: given, tlsCA: tlsCA, timeout: timeout)
+    }
+
+    /// - Parameter token: the secret of a token. nil sends none, so a visitor without a token never
+    ///   gets the rights of `MARTLET_TOKEN_FILE`.
     public init(
-        _ urls: [String]? = nil, token: String? = nil, tlsCA: String? = nil,
+        _ urls: [String]? = nil, token: String?, tlsCA: String? = nil,
         timeout: Duration = .seconds(30)
     ) throws {
         try self.init(
@@ -52,30 +66,34 @@ public struct Client: Sendable {
             throw MartletError(
                 argument: "The timeout must be positive, and at most \(Limits.requestTimeoutMax).")
         }
-        let environment = ProcessInfo.processInfo.environment.filter { !$0.value.isEmpty }
         var options = ClientOptions()
         options.responseBytesMax = ClientOptions.responseBytesOfNode
         var tokens: TokenSource?
-        let variable = "MARTLET_TOKEN_FILE"
-        switch try given ?? environment[variable].map({ try GivenToken(file: $0, name: variable) })
-        {
+        switch given {
         case .fixed(let secret): options.authorization = "Bearer \(secret)"
         case .renewable(let source): tokens = source
         case nil: break
         }
-        if let path = tlsCA ?? environment["MARTLET_TLS_CA"] {
-            options.trust = .authorities(path: path)
+        let authorities = tlsCA ?? Self.setting("MARTLET_TLS_CA")
+        if let authorities {
+            options.trust = .authorities(path: authorities)
             do { _ = try options.makeTLSContext() } catch {
                 throw MartletError(argument: "\(error). tlsCA must name a file in PEM form.")
             }
         }
-        let list = urls?.joined(separator: ",") ?? environment["MARTLET_URL"]
+        let list = urls?.joined(separator: ",") ?? Self.setting("MARTLET_URL")
         do {
-            let origins = try NodeAddresses.origins(in: list ?? NodeAddresses.urlDefault)
+            let origins = try NodeAddresses.origins(
+                in: list ?? NodeAddresses.urlDefault, hasAuthority: authorities != nil)
             pool = NodePool(origins, options: options, tokens: tokens, timeout: timeout)
         } catch {
             throw MartletError(error)
         }
+    }
+
+    /// An empty environment variable counts as unset.
+    private static func setting(_ variable: String) -> String? {
+        ProcessInfo.processInfo.environment[variable].flatMap { $0.isEmpty ? nil : $0 }
     }
 
     /// Returns the client for a call with several requests, which all keep the caller of the first.

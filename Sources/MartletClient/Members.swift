@@ -37,7 +37,8 @@ extension Client {
 
     @discardableResult
     public func put(
-        _ key: any MartletKey, _ value: Members, ttl: Duration? = nil, ifVersion: Version? = nil,
+        _ key: any MartletKey, _ value: Members, ttl: Duration? = nil,
+        ifVersion: Version? = anyVersion,
         ifAbsent: Bool = false
     ) async throws -> Version {
         try await put(
@@ -54,7 +55,7 @@ extension Client {
     @discardableResult
     public func merge(
         _ key: any MartletKey, _ patch: Members, create: Bool = false, ttl: Duration? = nil,
-        ifVersion: Version? = nil, onHint: (String) -> Void = { _ in }
+        ifVersion: Version? = anyVersion, onHint: (String) -> Void = { _ in }
     ) async throws -> Version {
         try await merge(
             key, patch as any Encodable, create: create, ttl: ttl, ifVersion: ifVersion,
@@ -64,7 +65,7 @@ extension Client {
     @discardableResult
     public func merge(
         _ key: any MartletKey, _ patch: Members, create: Bool = false, ttl: Duration? = nil,
-        ifVersion: Version? = nil, returnEntry: Bool, onHint: (String) -> Void = { _ in }
+        ifVersion: Version? = anyVersion, returnEntry: Bool, onHint: (String) -> Void = { _ in }
     ) async throws -> (version: Version, entry: Entry?) {
         try await merge(
             key, patch as any Encodable, create: create, ttl: ttl, ifVersion: ifVersion,

@@ -61,9 +61,9 @@ extension Client {
         }
 
         /// Sets the members of the patch, and removes those that are null in it (RFC 7396). A
-        /// string is the JSON text of a patch. nil and a list of steps are refused, because they
+        /// string is the JSON text of a patch. A patch that is no object is refused, because it
         /// would replace the whole value.
-        /// - Parameter create: a missing key starts as `{}`, and gets the `ttl`.
+        /// - Parameter create: a missing key starts as `{}`, and gets the `ttl`, which needs this.
         public static func merge(
             _ key: any MartletKey, _ patch: any Encodable, create: Bool = false,
             ttl: Duration? = nil, returnEntry: Bool = false
@@ -74,7 +74,7 @@ extension Client {
         }
 
         /// Applies the steps of a JSON Patch (RFC 6902).
-        /// - Parameter create: a missing key starts as `{}`, and gets the `ttl`.
+        /// - Parameter create: a missing key starts as `{}`, and gets the `ttl`, which needs this.
         public static func patch(
             _ key: any MartletKey, _ steps: [Step], create: Bool = false, ttl: Duration? = nil,
             returnEntry: Bool = false

@@ -1,4 +1,4 @@
-/// The steps of a JSON Patch: those of RFC 6902, and Martlet's four.
+/// The steps of a JSON Patch: those of RFC 6902, and Martlet's five.
 internal import Base
 
 extension Client {
@@ -65,6 +65,11 @@ extension Client {
         /// Adds an element to the end of an array, which may be missing.
         public static func append(_ path: String, _ value: any Encodable) throws -> Step {
             Step("append", path, value: try ValueCoding.json(value))
+        }
+
+        /// Removes all elements that equal the value from an array.
+        public static func removeElements(_ path: String, _ value: any Encodable) throws -> Step {
+            Step("remove_elements", path, value: try ValueCoding.json(value))
         }
     }
 }

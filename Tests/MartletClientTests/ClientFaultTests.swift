@@ -96,6 +96,9 @@ import Testing
             let trusting = try Client(
                 [node.readyURL()], tlsCA: files.certificate, timeout: patience)
             #expect(try await trusting.increment("n") == 1)
+            let address = String(try node.readyURL().dropFirst("https://".count))
+            let implied = try Client([address], tlsCA: files.certificate, timeout: patience)
+            #expect(try await implied.increment("n") == 2)
         }
     }
 

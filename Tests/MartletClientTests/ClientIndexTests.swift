@@ -17,6 +17,18 @@ import Testing
         }
     }
 
+    @Test func onlyAPrefixOfBytesMayLookLikeAVariable() async throws {
+        try await withNode { db, _ in
+            let prefix = "todo/{sub}/"
+            let error = try await failure {
+                try await db.createIndex("own", prefix: prefix, columns: "a:text")
+            }
+            #expect(error?.status == 400)
+            let index = try await db.createIndex("own", prefix: prefix.keyBytes, columns: "a:text")
+            #expect(index.prefix == prefix.keyBytes)
+        }
+    }
+
     @Test func sortedPagesUseAnIndexAndKeepTheirVersion() async throws {
         try await withNode { db, _ in
             try await db.txn(then: (0..<30).map { try .put("p/\($0)", ["a": ["n": $0]]) })

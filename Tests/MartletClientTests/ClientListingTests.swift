@@ -90,6 +90,11 @@ import Testing
             #expect(try await trimmed.collect().map(\.text) == [#"{"likes":7,"by.id":1}"#])
             let exact = db.query("b/", columns: "title:text, likes:int64")
             #expect(try await exact.collect().map(\.text) == [#"{"title":"Hi"," likes":8}"#])
+            for (prefix, name) in [("a/", "likes"), ("b/", " likes")] {
+                let index = try await db.createIndex(
+                    "by-\(prefix.prefix(1))", prefix: prefix, columns: "title:text, likes:int64")
+                #expect(index.columns.map(\.name) == ["title", name])
+            }
         }
     }
 

@@ -19,6 +19,22 @@ import Testing
         return try JSONDecoder().decode(Created.self, from: Data(body.text.utf8)).secret
     }
 
+    @Test func onlyAnOmittedTokenIsThatOfTheProcess() async throws {
+        let folder = try makeFolder()
+        defer { try? FileManager.default.removeItem(at: folder) }
+        let path = folder.appendingPathComponent("server.token").path
+        try await withNode { open, node in
+            let urls = [try node.readyURL()]
+            try await secret(of: "server", by: open)
+                .write(toFile: path, atomically: true, encoding: .utf8)
+            setenv("MARTLET_TOKEN_FILE", path, 1)
+            defer { unsetenv("MARTLET_TOKEN_FILE") }
+            try await Client(urls, timeout: patience).put("private", 1)
+            let visitor = try Client(urls, token: nil, timeout: patience)
+            #expect(try await failure { try await visitor.get("private") }?.status == 401)
+        }
+    }
+
     @Test(arguments: [false, true])
     func aWatchAndATransactionOutlastRotations(hasFunction: Bool) async throws {
         let folder = try makeFolder()

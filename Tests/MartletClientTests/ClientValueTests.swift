@@ -107,36 +107,53 @@ import Testing
             let mistakes: [any Encodable] = [
                 [String: Int]?.none, String?.none, Data(" null\n".utf8), #""{}""#, "{",
                 [["op": "remove", "path": "/likes"]], #" [{"op":"remove","path":"/likes"}]"#,
+                [1, 2], "[]", 7,
             ]
             for patch in mistakes {
                 let error = try await failure { try await db.merge("post", patch) }
                 #expect(error?.code == "invalid_argument" && error?.status == nil, "\(patch)")
             }
             #expect(try await db.get("post")?.text == #"{"likes":1}"#)
-            try await db.merge("post", [1, 2])
-            #expect(try await db.get("post")?.text == "[1,2]")
-            for list in ["[]", #"[{"op":"GET","path":"/"}]"#] {
-                let outcome = try await db.txn(then: [.merge("post", list)])
-                #expect(outcome.results[0].hint?.contains("replaces the whole value") == true)
-                #expect(try await db.get("post")?.text == list)
-            }
         }
     }
 
-    @Test func aDoubtfulPatchPassesItsHintOn() async throws {
+    @Test func aPatchGivesAnExpiryOnlyToAKeyThatItCreates() async throws {
         try await withNode { db, _ in
-            var hints: [String] = []
-            let note: (String) -> Void = { hints.append($0) }
             let ttl = Duration.seconds(3_600)
-            try await db.merge("a", ["n": 1], create: true, ttl: ttl, onHint: note)
-            #expect(hints.isEmpty)
-            try await db.merge("a", ["n": nil], ttl: ttl, onHint: note)
-            try await db.merge("a", ["n": nil], ttl: ttl, returnEntry: true, onHint: note)
-            try await db.patch("a", [.increment("/n")], ttl: ttl, onHint: note)
-            try await db.patch("a", [.increment("/n")], ttl: ttl, returnEntry: true, onHint: note)
-            #expect(hints.count { $0.contains("without create") } == 4)
-            try await db.merge("a", [1, 2], onHint: note)
-            #expect(hints.last?.contains("replaces the whole value") == true)
+            let version = try await db.merge("a", ["n": 1], create: true, ttl: ttl)
+            let calls: [() async throws -> Any] = [
+                { try await db.merge("a", ["n": 2], ttl: ttl) },
+                { try await db.patch("a", [.increment("/n")], ttl: ttl) },
+            ]
+            for call in calls { #expect(try await failure(call)?.status == 400) }
+            let entry = try await db.get("a")
+            #expect(entry?.version == version && entry?.expiresAt != nil)
+        }
+    }
+
+    @Test func equalElementsAreRemovedFromAList() async throws {
+        try await withNode { db, _ in
+            try await db.put("a", ["tags": ["x", "y", "x"]])
+            try await db.patch("a", [.removeElements("/tags", "x")])
+            #expect(try await db.get("a")?.text == #"{"tags":["y"]}"#)
+        }
+    }
+
+    @Test func theVersionOfAMissingEntryIsNoUnconditionalWrite() async throws {
+        try await withNode { db, _ in
+            let missing = try await db.get("a")?.version
+            try await db.put("a", ["by": "another"], ifVersion: missing ?? 0)
+            let calls: [() async throws -> Any] = [
+                { try await db.put("a", 1, ifVersion: missing) },
+                { try await db.delete("a", ifVersion: missing) },
+                { try await db.merge("a", ["by": nil], ifVersion: missing) },
+                { try await db.patch("a", [.remove("/by")], ifVersion: missing) },
+            ]
+            for call in calls { #expect(try await failure(call)?.code == "invalid_argument") }
+            #expect(try await failure { try await db.put("a", 1, ifVersion: 0) }?.status == 412)
+            #expect(try await db.get("a")?.text == #"{"by":"another"}"#)
+            try await db.delete("a", ifVersion: Client.anyVersion)
+            #expect(try await db.get("a") == nil)
         }
     }
 

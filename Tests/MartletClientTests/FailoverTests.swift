@@ -20,6 +20,20 @@ import Testing
         return ports
     }
 
+    @Test func withAnAuthorityOnlyLoopbackIsReachedWithoutTLS() throws {
+        func schemes(_ list: String) throws -> [Origin.Scheme] {
+            try NodeAddresses.origins(in: list, hasAuthority: true).map(\.scheme)
+        }
+        #expect(
+            try schemes("a.invalid:1, 127.0.0.1, https://a.invalid") == [.https, .https, .https])
+        #expect(
+            try schemes("http://localhost,http://127.0.0.2,http://[::1]") == [.http, .http, .http])
+        for list in ["http://a.invalid", "https://a.invalid,HTTP://127.0.0.1.invalid"] {
+            #expect(throws: ClientError.self) { try schemes(list) }
+        }
+        #expect(try NodeAddresses.origins(in: "a.invalid").map(\.scheme) == [.http])
+    }
+
     @Test func onlyACallerThatMayWaitAsksANodeTwice() async throws {
         for pace in [Failover.Pace.byRound, .byAttempt] {
             #expect(try await tried(pace, mayWait: false) == [1, 2, 3])

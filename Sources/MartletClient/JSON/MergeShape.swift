@@ -1,7 +1,6 @@
 /// Finds the merge patches that are evidently mistakes.
 ///
-/// By RFC 7396, a patch that is no object replaces the whole value. Programs may rely on that for a
-/// number, a string or a list of data, but not for a missing edit or for the steps of a JSON Patch.
+/// By RFC 7396, a patch that is no object replaces the whole value, which is the task of `put`.
 /// The node's own code finds the shape, so a node of an earlier release gets no such patch either.
 internal import Base
 internal import JSONPatches
@@ -19,7 +18,11 @@ enum MergeShape {
                     + "it, and skip the merge if there is nothing to change.")
         }
         switch patch.shape {
-        case .ordinary, .singleStep, .flawedStep, .replacement: return
+        case .ordinary, .singleStep, .flawedStep: return
+        case .replacement:
+            throw MartletError(
+                argument: "The patch is no object, and would replace the whole value. Pass members "
+                    + "to merge, or the new value to put.")
         case .steps:
             throw MartletError(
                 argument: "The patch is a list of steps, and would replace the whole value. Pass "

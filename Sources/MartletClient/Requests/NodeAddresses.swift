@@ -23,7 +23,11 @@ package final class NodeAddresses {
     }
 
     /// The addresses in a list with commas. Spaces and a comma at the end do not matter.
-    package static func origins(in list: String) throws(ClientError) -> [Origin] {
+    /// - Parameter hasAuthority: the user has named a certificate authority, and so expects TLS.
+    ///   The default scheme is then `https`, and only loopback may have `http`.
+    package static func origins(in list: String, hasAuthority: Bool = false) throws(ClientError)
+        -> [Origin]
+    {
         // A password may contain a comma, and its first part would then be shown as a port.
         if list.contains("@") { _ = try Origin.parse(list) }
         var texts = list.split(separator: ",").map { item in
@@ -31,7 +35,17 @@ package final class NodeAddresses {
         }.filter { !$0.isEmpty }
         if texts.isEmpty { texts = [""] }
         var origins: [Origin] = []
-        for text in texts { origins.append(try Origin.parse(base: text)) }
+        for text in texts {
+            let impliesTLS = hasAuthority && text.firstRange(of: "://") == nil
+            let origin = try Origin.parse(base: impliesTLS ? "https://" + text : text)
+            guard !hasAuthority || origin.scheme == .https || origin.isLoopback else {
+                throw .invalidURL(
+                    url: text,
+                    reason: "it has no TLS, although a certificate authority is given; begin it "
+                        + "with https://, or unset the authority for a cluster without TLS")
+            }
+            origins.append(origin)
+        }
         return origins
     }
 

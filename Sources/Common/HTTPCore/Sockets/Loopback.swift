@@ -11,3 +11,12 @@ extension SocketAddress {
         }
     }
 }
+
+extension Origin {
+    /// True for `localhost` and the literals of loopback addresses. No name is resolved.
+    package var isLoopback: Bool {
+        // A host that is no literal is a name.
+        let address = try? SocketAddress(ipAddress: host, port: port)
+        return address?.isLoopback ?? (host.lowercased() == "localhost")
+    }
+}
