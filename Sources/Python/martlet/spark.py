@@ -50,6 +50,8 @@ _COMMON_OPTIONS: Final = ("url", "table", "separator", "timeout", "tls_ca", "aut
 _READ_OPTIONS: Final = ("at", "schema", "columns", "where", "invalid", "partitions")
 _WRITE_OPTIONS: Final = ("key",)
 _STREAM_OPTIONS: Final = ("since", "schema", "columns", "invalid", "partitions")
+#: The metadata of a string column that has JSON text. Spark keeps it until the column is changed.
+_JSON_MARK: Final = "martlet.json"
 _SCHEMA_ADVICE: Final = """Do not call .schema(). Use the option schema='{"id": "int64"}'."""
 
 
@@ -101,7 +103,7 @@ class MartletSource(DataSource):
         version = int(options["at"]) if "at" in options else client.version()
         query = _plan(client, version, options).query
         self._reader = Reader(client, query, _partition_count(options))
-        return from_arrow_schema(query.schema)
+        return _marked(from_arrow_schema(query.schema), query)
 
     def reader(self, schema: StructType) -> Reader:
         if self._reader is None:
@@ -115,7 +117,8 @@ class MartletSource(DataSource):
         key = _names(self.options.get("key", "[]"))
         columns = to_arrow_schema(schema, timezone="UTC")
         separator = self.options.get("separator", "/")
-        return Writer(RowWriter(client, self.options["table"], columns, key, separator))
+        as_json = {field.name for field in schema if field.metadata.get(_JSON_MARK)}
+        return Writer(RowWriter(client, self.options["table"], columns, key, separator, as_json))
 
 
 @dataclasses.dataclass
@@ -160,7 +163,7 @@ class ChangeSource(DataSource):
         if not since.isdecimal():
             raise ValueError("The option since must be a version, such as that of Client.version.")
         self._reader = ChangeReader(client, query, _partition_count(self.options), int(since))
-        return from_arrow_schema(query.schema.append(CHANGE))
+        return _marked(from_arrow_schema(query.schema.append(CHANGE)), query)
 
     def streamReader(self, schema: StructType) -> ChangeReader:
         if self._reader is None:
@@ -216,6 +219,14 @@ def _plan(client: Client, version: int, options: Mapping[str, str]) -> Plan:
     where = options.get("where", "[]")
     planned = plan(client, version, options["table"], options.get("separator", "/"), types, invalid)
     return planned.narrowed(columns, json.loads(where) if where[:1] == "[" else where)
+
+
+def _marked(schema: StructType, query: Query) -> StructType:
+    """Marks the columns that arrive as JSON text, so that a write does not store them in quotes."""
+    for column in query.columns:
+        if column.type in ("json", "decimal"):
+            schema[column.name].metadata = {_JSON_MARK: True}
+    return schema
 
 
 def _partition_count(options: Mapping[str, str]) -> int:

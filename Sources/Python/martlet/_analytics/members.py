@@ -15,29 +15,26 @@ from .._values import KeyRange
 from . import JOB_TIMEOUT_SECONDS
 from .columns import Column
 
-#: The keys from which the types of a table are chosen.
-LISTED_KEYS: Final = 1_000_000
+#: The greatest number of keys that a node accepts as the limit of a listing.
+_ALL_KEYS: Final = 1 << 47
 #: The rows of the pages that look for declared members. The first row usually has them all.
 _SEARCHED_ROWS: Final = (1, 100, *[1_000] * 10)
 
 _log = logging.getLogger("martlet")
 
 
-def list_types(client: Client, version: int, prefix: str, limit: int, depth: int) -> dict[str, str]:
-    """`depth` is the number of calls from the user's code to this one."""
+def list_types(
+    client: Client, version: int, prefix: str, sample: int | None = None
+) -> dict[str, str]:
+    """Returns the members of all values, or as many as a node lists for the first `sample` keys."""
+    limit = _ALL_KEYS if sample is None else sample
     asked = {**KeyRange.of(prefix).fields, "at": version, "limit": limit}
     found = client.with_timeout(max(client.timeout, JOB_TIMEOUT_SECONDS))._get("/v1/columns", asked)
-    if found["more"]:
-        warnings.warn(
-            f"The columns of {prefix!r} are those of its first {limit} keys. If later keys have "
-            "others, give a schema, such as that of Snapshot.schema with a higher limit.",
-            stacklevel=depth + 1,
-        )
-    if found["truncated"]:
-        warnings.warn(
-            f"Some members below {prefix!r} are no columns: they are too many, too deep, or have "
-            "an unusable name. Give a schema with those that you need.",
-            stacklevel=depth + 1,
+    if found["truncated"] and sample is None:
+        raise ValueError(
+            f"Some members below {prefix!r} cannot be columns: they are too many, too deep, or "
+            "have an unusable name. Give a schema with those that you need. Snapshot.schema with "
+            "a limit lists the usable ones."
         )
     return {column["name"]: column["type"] for column in found["columns"]}
 

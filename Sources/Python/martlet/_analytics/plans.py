@@ -12,7 +12,7 @@ from .._values import KeyRange
 from .columns import Column
 from .conditions import Where, find, parse
 from .descriptions import describe, prefix_of
-from .members import LISTED_KEYS, list_types, warn_of_missing
+from .members import list_types, warn_of_missing
 from .query import KEY, PATH_PARTS_MAX, VERSION, Query
 
 
@@ -50,7 +50,7 @@ def plan(
     described = description["columns"] if description else []
     types = {**{column["name"]: column["type"] for column in described}, **schema}
     if description is None and not schema:
-        types = list_types(client, version, prefix, LISTED_KEYS, depth=3)
+        types = list_types(client, version, prefix)
         if not types:
             raise KeyNotFound(
                 f"No key below {prefix!r} has a JSON object with members. Check the name and its "

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from datetime import timedelta
 from typing import Any, Final
 
@@ -14,7 +14,16 @@ from .._client import Client
 from .._errors import Conflict, TypeMismatch
 from .._operations import Put
 from .._values import Json
-from .columns import EPOCH, MICROSECOND, MISMATCHES, Column, parse_json, to_json, write_json
+from .columns import (
+    EPOCH,
+    MICROSECOND,
+    MISMATCHES,
+    NOT_FINITE,
+    Column,
+    parse_json,
+    to_json,
+    write_json,
+)
 from .descriptions import describe, prefix_of
 from .spark_json import encoder
 
@@ -36,14 +45,20 @@ class RowWriter:
         schema: pa.Schema,
         key: Sequence[str],
         separator: str = "/",
+        as_json: Collection[str] = (),
     ) -> None:
+        """The strings of the columns in `as_json` are JSON text."""
         self._client = client
         self._prefix = prefix_of(table, separator)
         self._schema = schema
         description = describe(client, self._prefix)
         self._unchanged = description.unchanged
         self._is_sql = description.document is not None
-        self._columns = [Column(field.name, _type_of(field)) for field in schema]
+        self._columns = [
+            Column(field.name, "json" if field.name in as_json else _type_of(field))
+            for field in schema
+        ]
+        self._as_json = as_json
         self._key = self._required = list(key)
         if len(set(schema.names)) != len(schema.names):
             raise ValueError("Two columns have the same name. Rename one of them.")
@@ -102,8 +117,11 @@ class RowWriter:
                     raise self._mismatch(row, f"NULL in {column.name!r}")
                 continue
             try:
-                if self._is_sql and column.type == "json" and type(value) is str:
-                    value = parse_json(value)
+                is_json = self._is_sql or column.name in self._as_json
+                if is_json and column.type == "json" and type(value) is str:
+                    # A `decimal` column has these words without quotes.
+                    is_word = column.name in self._as_json and value in NOT_FINITE
+                    value = value if is_word else parse_json(value)
                 converted = convert(value)
             except MISMATCHES:
                 raise self._mismatch(row, f"no {column.type} in {column.name!r}") from None

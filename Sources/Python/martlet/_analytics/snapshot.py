@@ -14,7 +14,7 @@ from .._values import decode
 from . import JOB_TIMEOUT_SECONDS
 from .conditions import Where
 from .descriptions import prefix_of
-from .members import LISTED_KEYS, list_types
+from .members import list_types
 
 if TYPE_CHECKING:
     from .table import Table
@@ -56,10 +56,13 @@ class Snapshot:
         return self.client.url
 
     def schema(
-        self, name: str, *, separator: str = "/", limit: int = LISTED_KEYS
+        self, name: str, *, separator: str = "/", limit: int | None = None
     ) -> dict[str, str]:
-        """Returns the members of a table's first `limit` values, with types that fit them all."""
-        return list_types(self.client, self.version, prefix_of(name, separator), limit, depth=2)
+        """Returns the members of a table's values, with types that fit them all.
+
+        With `limit` it returns a sample: the usable members of that many values.
+        """
+        return list_types(self.client, self.version, prefix_of(name, separator), limit)
 
     def table(
         self,

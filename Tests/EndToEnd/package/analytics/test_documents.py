@@ -117,8 +117,7 @@ def test_listed_types_and_notices_cover_all_regions(regions, programs):
     shot = martlet.snapshot(db)
     assert list(shot.schema("t", limit=3).values()) == [kind for kind, *_ in LISTED]
     assert shot.table("t").to_table().num_rows == 3
-    with pytest.warns(UserWarning, match="first 1 keys"):
-        assert shot.schema("t", limit=1)["c1"] == "int64"
+    assert shot.schema("t", limit=1)["c1"] == "int64"
 
     db.put("t/2a", '{"late":null}')
     with pytest.warns(UserWarning, match="No value below 't/' has 'citty'\\."):
@@ -135,8 +134,10 @@ def test_a_listing_is_bounded_and_says_what_it_leaves_out(node, db, programs):
     found = node.get("/v1/columns?prefix=t/")
     assert [each["name"] for each in found["columns"] if "path" not in each] == ["a", "ids", "z"]
     assert (len(found["columns"]), found["scanned"], found["skipped"]) == (1003, 4, 1)
-    with pytest.warns(UserWarning, match="too many"):
-        assert martlet.snapshot(db).table("t", invalid="null").to_table().shape == (4, 1003)
+    shot = martlet.snapshot(db)
+    pytest.raises(ValueError, shot.table, "t", invalid="null").match("Give a schema")
+    pytest.raises(ValueError, shot.schema, "t").match("too many")
+    assert shot.table("t", shot.schema("t", limit=4), invalid="null").to_table().shape == (4, 1003)
     text = programs.run("bash", "-ec", "martlet kv columns t/ --limit 3 2>&1").text
     assert all(code in text for code in ("values_skipped", "keys_unread", "list_truncated"))
 

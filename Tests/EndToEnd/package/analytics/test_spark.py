@@ -53,6 +53,32 @@ def test_written_values_equal_the_json_of_spark_and_need_no_schema(db, spark):
     assert again.collect() == [("é", datetime(2026, 1, 2, 3, 4, 5, 120000))]
 
 
+def test_a_copy_keeps_the_columns_that_arrive_as_text(db, spark):
+    values = [
+        '{"id":1,"any":{"a":[1e400,null]},"n":1.23456789012345678901234567890123456789012}',
+        '{"id":2,"any":"7","n":"NaN"}',
+        '{"id":3}',
+    ]
+    store(db, ((f"t/{number}", value) for number, value in enumerate(values)))
+    with martlet.snapshot(db) as shot:
+        frame = shot.table("t", {"id": "int64", "any": "json", "n": "decimal"}).spark(spark)
+        changed = frame.where("id = 2").selectExpr("id", "concat('is ', any) as any")
+        for name, rows in {"copy": frame.repartition(1), "changed": changed}.items():
+            writer = rows.write.format("martlet").mode("append")
+            writer.options(url=db.url, table=name, key="id").save()
+    assert [entry.text for entry in db.scan("copy/")] == values
+    assert [entry.json() for entry in db.scan("changed/")] == [{"id": 2, "any": 'is "7"'}]
+
+
+def test_only_a_job_without_a_secret_uses_the_token_of_its_process(tmp_path, monkeypatch):
+    (tmp_path / "own.token").write_text("own")
+    monkeypatch.setenv("MARTLET_TOKEN_FILE", str(tmp_path / "own.token"))
+    assert martlet.spark._client({"table": "t"}, ()).authorization == "Bearer own"
+    for missing in None, "":
+        job = martlet.spark._client({"table": "t", "authorization_secret": missing}, ())
+        assert job.authorization is martlet.spark._shuffled(job).authorization is None
+
+
 def test_a_loaded_frame_keeps_its_version_and_forgets_its_filters(db, spark):
     store(db, ((f"s/t/{number}", f'{{"x":{number}}}') for number in range(5)))
     options = {"url": db.url, "table": "s/t", "schema": json.dumps({"x": "int64"})}
