@@ -1,5 +1,6 @@
 // One request to one node: how it is sent, how long it may be silent, and what its response means.
 import { MartletError, UniqueViolation, isBrowser, noResponse, nodeProcess } from "./errors.js";
+import { decoder } from "./values.js";
 import { setAlarm } from "./waiting.js";
 
 /** @typedef {import("./transport.js").Call} Call */
@@ -80,14 +81,27 @@ async function bodyOf(response, timed) {
 }
 
 /**
+ * The body may be a stored value, so it keeps its byte order mark, and no byte is replaced.
+ * @param {Uint8Array} body @param {number} status @param {string} address
+ */
+function textOf(body, status, address) {
+  try {
+    return decoder.decode(body);
+  } catch (cause) {
+    const detail = `The response of ${address} is no UTF-8. Request it as "bytes".`;
+    return new MartletError({ code: "not_text", status, detail }, cause);
+  }
+}
+
+/**
  * @param {Response} response @param {Uint8Array} body @param {Call} call @param {Parser} parse
  */
 function interpret({ ok, status, url, headers }, body, { method, as }, parse) {
   const [isFromNode, address] = [headers.has("Martlet-Request-Id"), url.split("?")[0]];
   if (isFromNode && status === 304) return undefined;
   if (ok && as === "bytes") return body;
+  if (ok && as === "text") return textOf(body, status, address);
   const text = new TextDecoder().decode(body);
-  if (ok && as === "text") return text;
   let cause;
   try {
     const content = parse(text);
@@ -101,7 +115,9 @@ function interpret({ ok, status, url, headers }, body, { method, as }, parse) {
     cause = error;
   }
   if (ok && isFromNode && method === "GET") {
-    if (!as && headers.get("Content-Type")?.startsWith("text/")) return text;
+    if (!as && headers.get("Content-Type")?.startsWith("text/")) {
+      return textOf(body, status, address);
+    }
     const detail = `The response of ${address} is no JSON. Request it as "text" or "bytes".`;
     return new MartletError({ code: "not_json", status, detail }, cause);
   }

@@ -53,8 +53,10 @@ export class IndexChange {
     need(Array.isArray(descending) && descending.every((name) => Object.hasOwn(columns, name)),
       "descending must be an array that names columns of the index.");
     need(Array.isArray(where), "where must be an array.");
+    const binary = toBinary(prefix, "prefix");
     const declared = await this.#send("PUT", toBody({
-      prefix_base64: toBase64(toBinary(prefix, "prefix")),
+      // A node refuses a `{variable}` only if it gets text.
+      ...(typeof prefix === "string" ? { prefix } : { prefix_base64: toBase64(binary) }),
       columns: fields.map((each) => ({ ...each, descending: descending.includes(each.name) })),
       unique,
       // Earlier releases refuse these fields, even without content.

@@ -94,6 +94,8 @@ export function parseJSON(text) {
 export function writeJSON(value, depth = 0) {
   need(depth <= DEPTH_MAX, `The value has a cycle, or over ${DEPTH_MAX} levels. Flatten it.`);
   if (typeof value === "bigint" || value instanceof Decimal) return String(value);
+  // A whole value may be a counter, and a node would not increment -0.
+  if (depth > 0 && Object.is(value, -0)) return "-0";
   if (value === null || Number.isFinite(value) || ["string", "boolean"].includes(typeof value)) {
     return JSON.stringify(value);
   }

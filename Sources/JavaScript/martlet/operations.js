@@ -12,7 +12,8 @@ import { Entry, KeyRange, isData, toBase64, toBinary } from "./values.js";
 /** @typedef {import("./json.js").Numbers} Numbers */
 
 /**
- * @typedef {{op: "add" | "replace" | "test" | "append", path: string, value: Value}
+ * @typedef {{op: "add" | "replace" | "test" | "append" | "remove_elements", path: string,
+ *     value: Value}
  *   | {op: "increment" | "min" | "max", path: string, value: number | bigint | Decimal}
  *   | {op: "move" | "copy", path: string, from: string} | {op: "remove", path: string}} PatchStep
  */
@@ -103,6 +104,9 @@ export function operationFields({ op, ...named }) {
   // By RFC 7396, any other value would replace the whole document.
   need(op !== "merge" || kindOf(value) === "Object", "merge needs an object. Give steps to patch.");
   need(op !== "patch" || Array.isArray(value), "patch needs an array. Give an object to merge.");
+  need(!["merge", "patch"].includes(op) || named.create || named.ttl === undefined,
+    "A patch keeps the expiry, so ttl applies only to a key that it creates. Add create: true, " +
+    "or change the expiry with touch.");
   need(op !== "insert" || typeof prefix === "string", 'insert needs a prefix such as "posts/".');
   need(op !== "deleteRange" || prefix?.length || (start?.length && end?.length),
     "Give a prefix, or both start and end. They must not be empty.");

@@ -15,7 +15,7 @@ const KEY_BYTES_MAX = 4096;
 const ARGUMENTS_MAX = 8192;
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+export const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** @param {unknown} data @returns {data is Key} */
 export function isData(data) {

@@ -40,6 +40,7 @@ from ._errors import (
 )
 from ._follow import AsyncFollowedQuery, FollowedQuery, QueryResult
 from ._indexes import Index
+from ._json import LongFloat
 from ._lock import AsyncLock, Lock
 from ._open import AsyncOpenTransaction, LockMode, OpenTransaction
 from ._operations import (
@@ -102,6 +103,7 @@ __all__ = [
     "LockLost",
     "LockMode",
     "LockTimeout",
+    "LongFloat",
     "MartletError",
     "Merge",
     "NotANumber",

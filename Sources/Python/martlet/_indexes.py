@@ -11,7 +11,7 @@ from ._queries import Condition, column_fields, index_condition, listed
 from ._reads import Reads
 from ._request import Request
 from ._transport import encode_body, pauses
-from ._values import Data, Json, decode, encode, show, to_flag
+from ._values import Data, Json, decode, encode_prefix, show, to_flag
 
 
 @dataclass(frozen=True)
@@ -52,7 +52,8 @@ class Indexes(Reads):
 
         Only rows that meet `where` are indexed. Its columns have their types, as in
         `[("deleted_at:int64", "is_null")]`. With `per_folder`, each folder directly below the
-        prefix has its own order and unique values.
+        prefix has its own order and unique values. An index has no variables, so a prefix with
+        `{name}` is refused unless it is given as bytes.
 
         With `wait` it returns when the index is ready, and raises `UniqueViolation` if stored rows
         violate it. After any failure the index may exist, and the call may be repeated.
@@ -62,7 +63,7 @@ class Indexes(Reads):
         if not columns.keys() >= set(downwards):
             raise ValueError("descending must name columns of the index.")
         body: Json = {
-            **encode("prefix", prefix),
+            **encode_prefix(prefix),
             "columns": [each | {"descending": each["name"] in downwards} for each in fields],
             "unique": to_flag(unique, "unique"),
         }

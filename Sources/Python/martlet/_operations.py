@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar, NamedTuple, cast
 
+from ._json import to_json_text
 from ._values import (
     UNSET,
     Data,
@@ -25,7 +26,6 @@ from ._values import (
     expiry,
     to_flag,
     to_integer,
-    to_json_text,
     to_value,
 )
 
@@ -170,6 +170,11 @@ class _Change(Operation):
     ) -> None:
         flags = {"create": create, "return_entry": returns}
         options = {name: True for name, flag in flags.items() if to_flag(flag, name)} | expiry(ttl)
+        if ttl is not None and not create:
+            raise ValueError(
+                "A patch keeps the expiry, so ttl applies only to a key that it creates. Add "
+                "create=True, or change the expiry with touch."
+            )
         data = encode("value", to_value(patch))
         self.fields = {"op": op, **encode("key", key), **data, **options}
 

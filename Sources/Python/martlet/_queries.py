@@ -14,6 +14,7 @@ from datetime import date, datetime
 from decimal import Decimal
 from typing import Final, TypeVar
 
+from ._json import LongFloat
 from ._values import Json, KeyRange, to_flag
 
 #: A column, a comparison, and any constant: `("likes", "gt", 5)` or `("city", "is_null")`.
@@ -167,10 +168,10 @@ def _text(constant: object) -> str:
     match constant:
         case str():
             return constant
+        case Decimal() | LongFloat():
+            return str(constant)
         case int() | float():
             return json.dumps(constant)
-        case Decimal():
-            return str(constant)
         case date():
             return constant.isoformat()
         case bytes():

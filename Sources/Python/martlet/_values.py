@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import base64
 import enum
-import json
 import math
-import uuid
 from dataclasses import dataclass
-from datetime import date, datetime, timedelta, timezone
-from decimal import Decimal
+from datetime import datetime, timedelta
 from typing import Any, Final
+
+from ._json import from_json_text, to_json_text
 
 #: A key or a value. Text is stored as UTF-8.
 Data = str | bytes | bytearray | memoryview
@@ -58,36 +57,6 @@ def to_value(value: Value) -> bytes:
     return to_json_text(value) if isinstance(value, (dict, list)) else to_bytes(value, "value")
 
 
-def to_json_text(value: object) -> bytes:
-    # `json` cannot write given digits, so they pass as a string between marks that no value has.
-    mark = uuid.uuid4().hex
-
-    def convert(part: object) -> str:
-        if isinstance(part, date):
-            return _time_text(part)
-        if isinstance(part, Decimal) and part.is_finite():
-            return f"{mark}{part}{mark}"
-        what = repr(part) if isinstance(part, Decimal) else f"a {type(part).__name__}"
-        raise TypeError(f"it contains {what}")
-
-    try:
-        text = json.dumps(
-            value, separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=convert
-        )
-    except (TypeError, ValueError) as error:
-        raise type(error)(f"The value is no JSON: {error}. Convert this part first.") from None
-    return text.replace(f'"{mark}', "").replace(f'{mark}"', "").encode()
-
-
-def _time_text(time: date) -> str:
-    """Times are in UTC and have six digits after the second, so that they sort as text."""
-    if not isinstance(time, datetime):
-        return time.isoformat()
-    if time.utcoffset() is None:
-        raise TypeError("it contains a datetime without a zone, to which astimezone() adds one")
-    return time.astimezone(timezone.utc).isoformat(timespec="microseconds").replace("+00:00", "Z")
-
-
 def to_seconds(period: object, name: str) -> int:
     if isinstance(period, timedelta):
         return math.ceil(period.total_seconds())
@@ -124,6 +93,11 @@ def encode(name: str, data: Data) -> Json:
     return {f"{name}_base64": base64.urlsafe_b64encode(to_bytes(data, name)).decode().rstrip("=")}
 
 
+def encode_prefix(prefix: Data) -> Json:
+    """Returns the prefix of a definition. A node refuses a `{variable}` only if it gets text."""
+    return {"prefix": prefix} if isinstance(prefix, str) else encode("prefix", prefix)
+
+
 def decode(document: Json, name: str) -> bytes:
     """Returns the bytes of `NAME` or `NAME_base64`, or no bytes if both are missing."""
     text: str | None = document.get(name)
@@ -158,9 +132,12 @@ class Decoding:
         return self.key.decode()
 
     def json(self, **options: Any) -> Any:
-        """Parses the value with the options of `json.loads`, or raises `ValueError`."""
+        """Parses the value with the options of `json.loads`, or raises `ValueError`.
+
+        A number that a `float` would round is a `LongFloat`, which is written back unchanged.
+        """
         try:
-            return json.loads(self.text, **options)
+            return from_json_text(self.text, options)
         except ValueError as error:
             raise ValueError(
                 f"The value of {show(self.key)} is no JSON: {error}. Read it as text or value."

@@ -39,9 +39,14 @@ export async function aFailedPatchIsAnOutcome(db) {
 
 export async function aDoubtfulPatchHasAHint(db) {
   equal("hint" in await db.merge("a", {}, { create: true, ttl: 3600 }), false);
-  equal((await db.merge("a", LIKE[0])).hint?.includes("the form of a step"), true);
   intercept(/txn/, lose);
-  equal((await db.patch("a", LIKE, { ttl: 60 })).hint?.includes("without create"), true);
+  equal((await db.merge("a", LIKE[0])).hint?.includes("the form of a step"), true);
+}
+
+export async function equalElementsAreRemovedFromAList(db) {
+  await db.put("a", { tags: ["x", "y", "x"] });
+  await db.patch("a", [{ op: "remove_elements", path: "/tags", value: "x" }]);
+  equal((await db.get("a")).json(), { tags: ["y"] });
 }
 
 export async function membersAreCompared(db) {

@@ -40,3 +40,10 @@ export async function anIndexHasConditionsFoldersAndAWarning(db) {
   equal([/spelling/.test(index.warning), (await db.indexes())[0].warning], [true, index.warning]);
   await db.removeIndex("own");
 }
+
+export async function onlyAPrefixOfBytesMayLookLikeAVariable(db) {
+  const [prefix, columns] = ["todo/{sub}/", { a: "text" }];
+  await fails("invalid_argument", () => db.createIndex("braces", prefix, { columns }));
+  await db.createIndex("braces", new TextEncoder().encode(prefix), { columns });
+  equal(await db.removeIndex("braces"), true);
+}

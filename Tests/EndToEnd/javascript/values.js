@@ -18,9 +18,18 @@ export async function everyKeyAndValueKeepsItsBytes(db) {
   await fails("SyntaxError", () => entry.json());
 }
 
+export async function aResponseAsTextIsNeverAltered(db) {
+  const read = () => db.request("GET", "/v1/kv/a", { as: "text" });
+  await db.put("a", "\ufeffmark");
+  equal(await read(), "\ufeffmark");
+  await db.put("a", new Uint8Array([255]));
+  await fails("not_text", read);
+}
+
 export async function numbersKeepTheirDigits(db) {
   const decimals = ["0.10000000000000000001", "1e400", "-1E-400", "9007199254740993.0"];
   const text = `{"a":[9007199254740993,-9007199254740991,0.1,1e+21,${decimals}],` +
+    '"zero":-0,"\\ud800":"\\udc00",' +
     '"__proto__":123456789012345678901234567890,"b\\\\":"\\":1e5\\u0001"}';
   await db.put("exact", text);
   const value = (await db.get("exact")).json();
@@ -30,6 +39,16 @@ export async function numbersKeepTheirDigits(db) {
   equal((await db.get("exact")).text, text);
   equal(await db.increment("sum"), 1);
   equal(await db.increment("sum", value.a[0]), BigInt("9007199254740994"));
+}
+
+export async function aNegativeZeroCountsAsZero(db) {
+  await db.put("sum", -0);
+  equal(await db.increment("sum", -0), 0);
+  await db.put("row", { n: -0 });
+  const where = [["n", "eq", -0]];
+  equal(await all(db.query("row", { columns: { n: "int64" }, where })), [{ n: 0 }]);
+  await db.patch("row", [-0, 1].map((value) => ({ op: "increment", path: "/n", value })));
+  equal((await db.get("row")).text, '{"n":1}');
 }
 
 export async function anExactSumCalculatesAsANumber(db) {
@@ -137,6 +156,8 @@ export async function aMistakeSendsNothing(db, { url }) {
     () => db.put("a", 1, { ttl: NaN }),
     () => db.merge("a", {}, { ifVersion: undefined }),
     () => db.merge("a", []),
+    () => db.merge("a", {}, { ttl: 60 }),
+    () => db.txn({ then: [{ op: "patch", key: "a", value: [], create: false, ttl: 60 }] }),
     () => db.patch("a", {}),
     () => db.get("a", { at: 4e17 }),
     () => db.get(7),

@@ -1,8 +1,11 @@
 """Inserts, patches, comparisons of members and queries, through both clients."""
 
 import asyncio
+import copy
+import json
 import pickle
 import random
+import statistics
 from concurrent.futures import ThreadPoolExecutor
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
@@ -33,12 +36,58 @@ def test_concurrent_patches_keep_the_digits_and_the_expiry(db):
     assert entry == martlet.Entry(key, b'{"price":100.30,"likes":20}', version, expiry)
 
 
+@pytest.mark.parametrize(
+    "member",
+    [
+        *("1.234567890123456789", "9007199254740993.0", "123456789012345678901234567890"),
+        *("1e400", "-1E-400", "4e-324", "1e99999999999999999999", "-0.0", "0.30000000000000004"),
+        *('"\\ud800 \\\\udc00 é"', '{"\\udc00":[[0.10000000000000000001]],"__proto__":1}'),
+    ],
+)
+def test_a_member_that_is_only_passed_on_stays_the_same(db, member):
+    db.put("a", f'{{"name":"a","member":{member}}}')
+    value = db.get("a").json() | {"name": "b"}
+    for each in value, copy.deepcopy(value), pickle.loads(pickle.dumps(value)):
+        db.put("a", each)
+        assert db.get("a").text == f'{{"name":"b","member":{member}}}'
+
+
+def test_only_a_long_number_is_a_special_float(db):
+    digits = "1.234567890123456789"
+    db.put("t/a", f'{{"long":{digits},"others":[1.50,1e2,0.1000000000000000000,1.5E300]}}')
+    entry = db.get("t/a")
+    long, others = entry.json().values()
+    assert {type(each) for each in (*others, long + 1)} == {float}
+    assert (type(long), long, str(long)) == (martlet.LongFloat, float(digits), digits)
+    assert entry.json(parse_float=Decimal)["long"] == Decimal(digits)
+    assert entry.json(parse_int=str)["long"].text == digits
+    assert db.txn([Compare("t/a", path="/long", op="eq", value=long)])
+    assert list(db.query("t/", columns={"long": "decimal(20,18)"}, where=[("long", "eq", long)]))
+    db.put("mean", [statistics.mean([long, long])])
+    assert db.get("mean").text == json.dumps([float(digits)])
+    cycle = [long]
+    cycle.append(cycle)
+    pytest.raises(ValueError, db.put, "a", cycle)
+
+
+def test_a_patch_takes_a_ttl_only_with_create(db):
+    version = db.merge("a", {}, create=True, ttl=3600).version
+    pytest.raises(ValueError, db.merge, "a", {"n": 1}, ttl=60).match("touch")
+    pytest.raises(ValueError, db.patch, "a", LIKE, ttl=60).match("touch")
+    assert db.get("a").version == version
+
+
+def test_only_the_prefix_of_an_index_in_bytes_may_look_like_a_variable(db):
+    with pytest.raises(martlet.InvalidRequest):
+        db.create_index("own", "todo/{sub}/", columns={"a": "text"})
+    assert db.create_index("own", b"todo/{sub}/", columns={"a": "text"}).prefix == b"todo/{sub}/"
+
+
 def test_a_doubtful_patch_has_a_hint_and_stays_a_pair(proxied, proxy):
     assert proxied.merge("a", {}, create=True, ttl=3600).hint is None
-    assert "the form of a step" in proxied.merge("a", LIKE[0]).hint
     proxy.steps = ["lose"]
-    patched = proxied.patch("a", LIKE, ttl=60)
-    assert "without create" in pickle.loads(pickle.dumps(patched)).hint
+    patched = proxied.merge("a", LIKE[0])
+    assert "the form of a step" in pickle.loads(pickle.dumps(patched)).hint
     assert patched == (proxied.get("a").version, None)
 
 
