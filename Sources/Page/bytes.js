@@ -92,6 +92,17 @@ export function toBase64(bytes) {
   return btoa(bytes).replace(/\+/g, "-").replace(/\//g, "_");
 }
 
+/**
+ * The field for a prefix that the user has typed. A node refuses a `{variable}` without effect only
+ * in text, so the escape `\x7b` gives a literal brace.
+ * @param {string} text
+ */
+export function typedPrefix(text) {
+  const bytes = typed(text);
+  const prefix = /\\x7b/i.test(text) ? null : toText(bytes);
+  return prefix === null ? { prefix_base64: toBase64(bytes) } : { prefix };
+}
+
 /** @param {Bytes} bytes */
 export function toPercent(bytes) {
   return bytes.replace(/[^\w./:~-]/g, (byte) => `%${hex(byte).toUpperCase()}`);

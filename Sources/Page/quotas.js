@@ -1,6 +1,6 @@
 // The storage quotas and their usage, for an operator. An admin can also change them.
 import { messageOf, request } from "./api.js";
-import { field, shown, toBase64, typed } from "./bytes.js";
+import { field, shown, typedPrefix } from "./bytes.js";
 import { labelled, openDialog, select, showResult } from "./dialog.js";
 import { html } from "./dom.js";
 import { clock, size } from "./format.js";
@@ -34,7 +34,8 @@ function openEditor(quota) {
   space.value = quota?.space ?? "kv";
   const prefix = html("input", {
     name: "prefix", placeholder: "all keys", spellcheck: "false",
-    value: quota && shown(field(quota, "prefix")),
+    // The braces of a stored prefix are literal.
+    value: quota && shown(field(quota, "prefix")).replace(/\{/g, "\\x7b"),
   });
   const limit = html("input", {
     name: "limit", type: "number", required: true, min: 0, step: "any",
@@ -49,7 +50,7 @@ function openEditor(quota) {
     ],
     submit: async () => {
       await request("PUT", `v1/quotas/${encodeURIComponent(name.value)}`, {}, {
-        space: space.value, prefix_base64: toBase64(typed(prefix.value)),
+        space: space.value, ...typedPrefix(prefix.value),
         bytes: Math.round(Number(limit.value) * MIB),
       });
       showResult(`Set the quota ${name.value}`);

@@ -1,6 +1,6 @@
 // Creates a token. Unless it is one for JWTs, the node draws a secret, which the page shows once.
 import { hasCode, request, setToken } from "./api.js";
-import { toBase64, typed } from "./bytes.js";
+import { typedPrefix } from "./bytes.js";
 import { labelled, openDialog, select, showResult } from "./dialog.js";
 import { html } from "./dom.js";
 import { capitalised, named } from "./format.js";
@@ -33,7 +33,7 @@ class Rights {
       name: "prefix", "aria-label": "Prefix", placeholder: "all keys", spellcheck: "false",
     });
     const read = () => ({
-      space: space.value, prefix_base64: toBase64(typed(prefix.value)),
+      space: space.value, ...typedPrefix(prefix.value),
       read: actions.value.includes("read"), write: actions.value.includes("write"),
     });
     /** @type {HTMLElement} */

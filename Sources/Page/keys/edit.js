@@ -1,7 +1,7 @@
 // Creates, changes and deletes a key. Every write has the condition that the key is still as the
 // user saw it, so the page never overwrites the change of another client.
 import { addressOfKey } from "../address.js";
-import { hasCode, pathIn, request } from "../api.js";
+import { hasCode, pathIn, read, request } from "../api.js";
 import {
   fromHex, fromText, shown, toBase64, toHex, toPlainText, toText, typed,
 } from "../bytes.js";
@@ -9,7 +9,7 @@ import { labelled, openDialog, showResult } from "../dialog.js";
 import { html, patch } from "../dom.js";
 import { bracketOf, compact, indented, isDocument, syntaxErrorOf } from "./json.js";
 import { button, note, notice } from "../parts.js";
-import { openUndo } from "./undo.js";
+import { openUndo, timeOf } from "./undo.js";
 
 /** @typedef {import("../api.js").Space} Space */
 /** @typedef {import("../bytes.js").Bytes} Bytes */
@@ -77,7 +77,7 @@ function valueFields(stored) {
     if (error) patch(remark, notice("warning", `This is not JSON: ${error}.`));
     else area.value = indented(area.value).join("");
   };
-  const read = () => {
+  const toBytes = () => {
     const isJSON = form.value === "json";
     const bytes = form.value === "hex" ? fromHex(area.value)
       : fromText(isJSON && !syntaxErrorOf(area.value) ? compact(area.value) : area.value);
@@ -88,7 +88,22 @@ function valueFields(stored) {
       `${doubt} Programs that read it may fail. Correct it, or choose “Save it anyway”.`);
   };
   const tools = html("div", { class: "head" }, button("Format JSON", format), question);
-  return { form, read, editor: [labelled("Value", area), tools, remark] };
+  return { form, read: toBytes, editor: [labelled("Value", area), tools, remark] };
+}
+
+/**
+ * The time until a key expires, if it does. The browser's clock may differ from the cluster's, and
+ * the expiry of a raw key may have changed since it was shown, although its ETag has not.
+ * @param {Space} space @param {Bytes} key
+ */
+async function secondsLeft(space, key) {
+  const entry = await read(pathIn(space, "entry"), { key_base64: toBase64(key) }).catch((error) => {
+    // The condition of the write reports a key that is gone.
+    if (!hasCode(error, "key_not_found")) throw error;
+  });
+  if (!entry?.expires_at) return undefined;
+  const now = timeOf((await read("v1/version")).version);
+  return Math.max(1, Math.round((Date.parse(entry.expires_at) - now) / 1000));
 }
 
 /**
@@ -100,26 +115,29 @@ export function openEditor(space, key, entry) {
   const name = html("input", {
     name: "key", value: shown(key), readonly: Boolean(entry), required: true, spellcheck: "false",
   });
-  const expiry = entry?.expires_at;
-  const secondsLeft = () =>
-    expiry && Math.max(1, Math.ceil((Date.parse(expiry) - Date.now()) / 1000));
-  const life = html("input", {
-    name: "ttl", type: "number", min: 1, placeholder: "never", value: secondsLeft(),
-  });
+  const life = html("input",
+    { name: "ttl", type: "number", min: 1, placeholder: entry ? "unchanged" : "never" });
+  /** @type {HTMLInputElement} */
+  const removal = html("input",
+    { type: "checkbox", name: "persist", oninput: () => (life.disabled = removal.checked) });
+  const seconds = async () => {
+    if (removal.checked) return undefined;
+    return life.value ? Number(life.value) : entry && secondsLeft(space, key);
+  };
   openDialog({
     title: entry ? "Edit a value" : `New key in /v1/${space}`, action: "Save",
     content: [
       labelled("Key", name), value.editor,
       html("div", { class: "pair" },
         labelled("Read the value as", value.form), labelled("Expires in (seconds)", life)),
+      entry?.expires_at && html("label", { class: "tools" }, removal, "Remove the expiry"),
     ],
     submit: async () => {
       const target = entry ? key : typed(name.value);
-      const seconds = life.value === life.defaultValue ? secondsLeft() : life.value;
       const version = await conditional(request("PUT", pathIn(space, "entry"), {}, {
         key_base64: toBase64(target),
         value_base64: toBase64(value.read()),
-        ttl_seconds: seconds ? Number(seconds) : undefined,
+        ttl_seconds: await seconds(),
         ...(entry ? unchanged(space, entry) : { if_absent: true }),
       }), entry ? "The key has changed meanwhile, so this was not saved. Copy your text, " +
         "cancel, and edit the new value." : "This key exists. Choose another one, or edit it.");

@@ -21,7 +21,7 @@ const CHANGES_LISTED_MAX = 100;
 const COUNTER_BITS = 18n;
 
 /** @param {string} version */
-function timeOf(version) {
+export function timeOf(version) {
   return Number(BigInt(version) >> COUNTER_BITS);
 }
 

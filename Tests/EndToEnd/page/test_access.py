@@ -130,11 +130,22 @@ def test_a_token_for_jwts_is_created_and_used(page, start, issuer):
     assert user not in page.run("return location.href + document.documentElement.outerHTML")
 
 
-def test_a_literal_variable_is_pointed_out(page, start):
-    node, prefix = start(), "talk/{sub}/"
-    node.succeed("PUT", "/v1/quotas/each", {"space": "kv", "prefix": prefix, "bytes": 1000})
-    right = {"space": "kv", "prefix": prefix, "read": True}
-    node.succeed("PUT", "/v1/tokens/anonymous", {"rights": [right]})
+def test_a_variable_without_effect_is_refused_and_a_literal_brace_is_kept(page, start):
+    node = start()
     page.open(f"{node.url}/ui/#/access")
-    for card in "#tokens", "#quotas":
-        page.wait(f"{card} tr", "{sub} matches only keys with these braces")
+    page.click("#quotas button", "New quota")
+    for name, text in {"name": "each", "limit": "1", "prefix": "talk/{sub}/"}.items():
+        page.type(f"dialog [name={name}]", text)
+    page.click("dialog button", "Save")
+    page.wait("dialog .notice", "{sub}")
+    assert node.get("/v1/quotas")["quotas"] == []
+
+    page.type("dialog [name=prefix]", r"talk/\x7bsub}/")
+    page.click("dialog button", "Save")
+    page.wait("#quotas .bound code", ["talk/{sub}/"])
+    page.click("#quotas button", "Change")
+    page.type("dialog [name=limit]", "2")
+    page.click("dialog button", "Save")
+    page.wait("dialog", [])
+    assert [quota["bytes"] for quota in node.get("/v1/quotas")["quotas"]] == [2 << 20]
+    page.wait("#quotas .bound code", ["talk/{sub}/"])

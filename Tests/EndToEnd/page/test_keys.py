@@ -1,9 +1,11 @@
 """The key browser: folders, values, conditional writes, history and undo."""
 
 import base64
+from datetime import datetime
 from urllib.parse import quote
 
-from harness import until
+import pytest
+from harness import WAIT_SECONDS, until
 
 LIST = ".listing li code"
 VALUE = "#key .value"
@@ -123,6 +125,30 @@ def test_an_edit_keeps_the_expiry_and_the_changes_of_others(page, node):
     page.click("button", "Save")
     page.wait(VALUE, ["mine é"])
     assert "expires_at" in node.get("/v1/entry?key=edit/a")
+
+
+@pytest.mark.parametrize(("space", "path"), [("kv", "/v1/entry"), ("raw", "/v1/raw/entry")])
+def test_an_edit_keeps_the_expiry_whatever_the_clock_of_the_browser(page, node, space, path):
+    def expiry():
+        text = node.get(f"{path}?key=clock/a").get("expires_at")
+        return text and datetime.fromisoformat(text).timestamp()
+
+    node.succeed("PUT", path, {"key": "clock/a", "value": "first", "ttl_seconds": 3600})
+    before = expiry()
+    page.open(f"{node.url}/ui/#/keys?space={space}&prefix=clock/&key=clock/a")
+    page.run("const now = Date.now; Date.now = () => now() + 86400000")
+    page.click("button", "Edit")
+    page.type("textarea", "second")
+    page.click("button", "Save")
+    page.wait(VALUE, ["second"])
+    assert expiry() == pytest.approx(before, abs=WAIT_SECONDS)
+
+    page.click("button", "Edit")
+    page.type("textarea", "third")
+    page.click("dialog [name=persist]")
+    page.click("button", "Save")
+    page.wait(VALUE, ["third"])
+    assert expiry() is None
 
 
 def test_the_editor_formats_json_and_warns_before_it_is_broken(page, node):
