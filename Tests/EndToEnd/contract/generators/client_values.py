@@ -36,6 +36,15 @@ for bounds in {"start": "z"}, {"prefix": "z", "start": None, "end": None}:
     kv.delete_range(models.RawRangeDeletion(**bounds))
 transactions.undo_changes(models.Undo(key="z", start=None, end=None, version=entry.version))
 
+lost = {"key": "out/row", "value": "", "if_version": None}
+fails(400, "invalid_argument", kv.put_entry, models.KvWrite(**lost))
+fails(400, "invalid_argument", kv.run_batch, models.KvBatch(ops=[op("put", **lost)]))
+txn = models.Txn(compare=None, then=[op("delete", key="out/row")])
+fails(400, "invalid_argument", transactions.run_txn, txn)
+pytest.raises(ValueError, kv.delete_entry, key="out/row", if_version=None).match("leave it out")
+pytest.raises(ValueError, kv.put_value, "out/row", b"", if_match=None).match("leave it out")
+same(kv.get_value("in/empty", if_none_match=None), b"")
+
 commits = kv.list_changes(prefix="in/e", or_prefix=[], since=entry.version).commits
 print("changes:", *(change.key for commit in commits for change in commit.changes))
 with pytest.raises(ValueError, match="empty list"):

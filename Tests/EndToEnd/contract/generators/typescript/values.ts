@@ -14,7 +14,7 @@ function same(actual: unknown, expected: unknown) {
 function outcome(call: Promise<unknown>) {
     return call.then(() => "done", (error) => {
         if (error instanceof FetchError) return "unknown";
-        return /^The (empty list|bound)/.test(error.message) ? "refused" : error;
+        return /^The (empty list|bound|condition)/.test(error.message) ? "refused" : error;
     });
 }
 
@@ -34,6 +34,15 @@ async function loseBounds() {
     same(await outcome(kv.deleteRange({ rawRangeDeletion: { start: "z" } })), "done");
 }
 
+async function loseConditions(key: string) {
+    for (const call of [
+        () => kv.putEntry({ kvWrite: { key, value: "", ifVersion: undefined } }),
+        () => kv.deleteValue({ key, ifMatch: undefined }),
+        () => transactions.runTxn({ txn: { compare: undefined, then: [{ op: "delete", key }] } }),
+    ]) same(await outcome(call()), "refused");
+    same(await outcome(kv.getValue({ key, ifNoneMatch: undefined })), "done");
+}
+
 async function main() {
     const prefix = "in/document";
     const { rows } = await kv.runQuery({ tableQuery: { prefix, select: ["_value"] } });
@@ -47,6 +56,7 @@ async function main() {
     }
     await copyCell();
     await loseBounds();
+    await loseConditions("out/row");
 
     const { txnId } = await transactions.beginTxn();
     await kv.patchValue({ key: "out/merged", body: { a: null }, txn: txnId });
