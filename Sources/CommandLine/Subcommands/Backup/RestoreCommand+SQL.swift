@@ -1,0 +1,17 @@
+/// The refusal of a restore that has only a part of a SQL schema.
+internal import BackupFiles
+internal import Base
+internal import CommandSupport
+internal import Settings
+
+extension RestoreCommand {
+    func refuseSeparation(by backup: FirstLine?, at server: NodeClient) async throws {
+        guard space != "raw", !withoutKeys, let saved = backup?.versionedRange else { return }
+        let wanted = KeyRange(prefix: Key(try form.bytes(prefix ?? "", "the prefix")))
+        let range = saved.intersection(wanted)
+        guard !range.isEmpty else { return }
+        try await SQLTables(at: server).refuseSeparation(in: range) {
+            "--prefix \(shellQuoted($0))   # restores the whole schema, from a backup that has it"
+        }
+    }
+}
