@@ -136,7 +136,7 @@ add(
     library("Base", settings: strict + inlined),
     library("JSONBytes", ["Base"], settings: strict + inlined),
     library("JSONPatches", ["JSONBytes"]),
-    library("QuerySyntax", ["Base"]),
+    library("QuerySyntax", ["JSONBytes"]),
     library("Failpoints", ["Base"]),
     library("Telemetry", ["Base"], settings: strict + inlined),
     library("Settings", ["Failpoints"], settings: strict + unoptimised),

@@ -173,8 +173,8 @@ paths:
       tags: [Raw]
       summary: Write a value
       description: |
-        The body is stored unchanged, with any Content-Type. To store a file, use `curl -T FILE`,
-        because `-F` adds a form around the content. Generated clients treat a string as a file
+        The body is stored unchanged, with any Content-Type except `multipart/form-data`. To store a
+        file, use `curl -T FILE`, because `-F` adds a form around the content. Generated clients treat a string as a file
         name: pass bytes, or use rawPutEntry for text. An empty value needs `Content-Length: 0`;
         without a body the error is `body_required`. With `If-None-Match: *` the status is 201,
         otherwise 200, because a write without a condition does not read the key.
@@ -644,11 +644,12 @@ paths:
       description: |
         An object is a merge patch (RFC 7396), and an array is a JSON Patch (RFC 6902). The types
         `application/merge-patch+json` and `application/json-patch+json` name the kind instead.
-        A JSON Patch may also have the steps `increment`, `min`, `max` and `append`, each with `path`
-        and `value`. The value keeps its expiry; `ttl_seconds` applies only to a new key.
-        In these four steps, a path that ends with `/-` names a member `-`, and gets a `hint`.
-        A step without its array is refused unless the type names a merge patch. So is a merge patch
-        that is a list of steps, or a patch inside a string.
+        A JSON Patch may also have the steps `increment`, `min`, `max`, `append` and
+        `remove_elements`, each with `path` and `value`. A `remove` with a `value` fails if its path
+        has an array, an object or an element that differs from that value.
+        The value keeps its expiry. `ttl_seconds` applies to a new key, and so needs `create`.
+        These mistakes get 400: a merge patch that is no object or has the form of a step, and an
+        `append` whose path ends with `/-`.
 
         A failed patch writes nothing. Its code is `key_not_found`, `not_json`, `patch_failed`,
         `number_overflow` or `patch_too_large`. With `txn`, `return_entry` is refused. A patch is
@@ -721,7 +722,10 @@ paths:
       operationId: deleteValue
       tags: [KV]
       summary: Delete a versioned key
-      description: Deleting a key without a value is a success too.
+      description: |
+        Deleting a key without a value is a success too, unless it ends with `/` and other keys begin
+        with it. That gets 400, because only deleteRange deletes a folder. The check needs the right
+        to read these keys; the operation `delete` of a batch has no such check.
       parameters:
         - { $ref: '#/components/parameters/PathKey' }
         - { $ref: '#/components/parameters/ReturnPrevious' }
@@ -799,6 +803,7 @@ paths:
       operationId: deleteEntry
       tags: [KV]
       summary: Delete a versioned key named in the query
+      description: The name of a folder is refused, as in deleteValue.
       parameters:
         - { $ref: '#/components/parameters/Key' }
         - { $ref: '#/components/parameters/KeyBase64' }
@@ -3479,7 +3484,7 @@ components:
             title: Key not found
             status: 404
             code: key_not_found
-            detail: Nothing is stored under this key, or its value has expired.
+            detail: Nothing is stored under this key, or its value has expired. /v1/kv and /v1/raw/kv have separate keys.
             retry: 'no'
             request_id: 01JD9Q7M3W
     Patched:
@@ -3636,7 +3641,6 @@ components:
         expires_at: { type: string, format: date-time, description: Absent if the value never expires. }
         entry: { $ref: '#/components/schemas/KvEntry' }
         previous: { $ref: '#/components/schemas/KvEntry' }
-        hint: { type: string, description: 'Advice if the patch has replaced the whole value, looks like a step, or has an option without effect.' }
       example: { version: '464200000000000007' }
     InsertResult:
       type: object
@@ -3735,7 +3739,7 @@ components:
         select:
           type: array
           maxItems: 2048
-          description: The columns of the result, also `_key`, `_version` and the whole object `_value`; all of `columns` by default.
+          description: The columns of the result, also `_key`, `_version` and the whole `_value`; all of `columns` by default.
           items: { type: string }
         where:
           type: array
@@ -3772,14 +3776,14 @@ components:
       additionalProperties: false
       required: [name, type]
       properties:
-        name: { type: string, description: 'A top-level member, `_key` or `_version`; with `path`, any other name.' }
+        name: { type: string, description: 'A member such as `city` or `user.name`, `_key` or `_version`; with `path`, any other name. `_value` also reads a value that is no object.' }
         type:
           type: string
           description: |
             `int64`, `decimal(p,s)`, `decimal`, `float64`, `text`, `bool`, `date`, `timestamp`,
             `timestamp_ntz` (without a zone), `timestamp_ns` (with nine digits; text in Arrow),
             `text_lower` (text with A to Z lowered), `bytes` or `json`. A missing member and `null` are NULL.
-        path: { type: string, description: 'A nested member, such as `user.name` or `tags.0`.' }
+        path: { type: string, description: 'The member, if it is not the name: `user.name`, `tags.0`, or a JSON Pointer such as `/user/name`.' }
       example: { name: amount, type: 'decimal(12,2)' }
     QueryCondition:
       type: object
@@ -3826,9 +3830,8 @@ components:
         next_cursor: { type: string, description: Absent on the last page. }
         missing_columns:
           type: array
-          description: The used columns that none of these keys has. Check their spelling; a nested member needs `path`. Absent if an index has selected the rows, or `_key` those of a `paged` query.
+          description: The used columns that none of these keys has. Check their spelling. Absent if an index has selected the rows, or `_key` those of a `paged` query.
           items: { type: string }
-        hint: { type: string, description: Advice for a missing column whose name looks like a path. }
         index: { type: string, description: 'The index that was used, if any.' }
       example: { rows: [{ channel: air, count: 2, sum_amount: 10.3 }], scanned: 3, version: '9' }
     ColumnList:
@@ -4078,7 +4081,7 @@ components:
         entries, common_prefixes, next_cursor. `count`: count. `delete_range`: count, dry_run.
         `increment`: value, expires_at. `touch`: expires_at, or found if the key has no value. In a
         batch each result has its version; with `txn`, only the reads of the snapshot have one.
-        `merge` and `patch`: entry, previous, expires_at, hint. `insert`: key.
+        `merge` and `patch`: entry, previous, expires_at. `insert`: key.
       required: [ok]
       properties:
         ok: { type: boolean, description: False with an `error`. }
@@ -4096,7 +4099,6 @@ components:
         error: { $ref: '#/components/schemas/Problem' }
         key: { type: string }
         key_base64: { type: string }
-        hint: { type: string }
       example: { ok: true, version: '464200000000000007' }
     KvBatch:
       type: object
@@ -4318,7 +4320,7 @@ components:
         txn_id: { type: string }
         state: { type: string, description: '`committed` or `not_committed`; for a transaction of beginTxn also `open`.' }
         version: { type: string, description: 'With `committed`, unless the transaction was empty.' }
-        hint: { type: string, description: 'With `not_committed`, if the id does not tell the age of its request. For a patch, as in PatchResult.' }
+        hint: { type: string, description: 'With `not_committed`, if the id does not tell the age of its request.' }
         expires_at: { type: string, format: date-time, description: 'With `open`, when it ends without a further step.' }
         results: { type: array, description: For the `ops` of beginTxn., items: { $ref: '#/components/schemas/KvOpResult' } }
         failed: { type: integer, format: int32, description: The number of results with an error. }
@@ -4429,11 +4431,6 @@ components:
         etag: { type: string, description: The etag of the new value. }
         previous: { $ref: '#/components/schemas/RawEntry' }
         version: { type: string, description: 'The log index of the write, for `min_version`.' }
-        hint:
-          type: string
-          description: |
-            If the value is a form (`Content-Type: multipart/…`, as sent by `curl -F`): how to store
-            only the file.
       example: { etag: a61d53a7d9ee8a8ea9dbd7a9b4aa8c7f }
     RawDeleteResult:
       type: object
@@ -5391,7 +5388,7 @@ components:
       example: { bytes: 1048576 }
     IndexDefinition:
       type: object
-      description: Needs `prefix` or `prefix_base64`, of at most 1,024 bytes. The empty prefix stands for all keys.
+      description: Needs `prefix` or `prefix_base64`, of at most 1,024 bytes. The empty prefix stands for all keys. Braces as in `{sub}` need `prefix_base64`.
       additionalProperties: false
       required: [columns]
       properties:
@@ -5423,7 +5420,7 @@ components:
       properties:
         name: { type: string, description: 'A top-level member; with `path`, any name.' }
         type: { type: string, description: 'A type of a query except `decimal` without a precision. `json` indexes the elements of a list.' }
-        path: { type: string, description: 'A nested member, such as `user.name`.' }
+        path: { type: string, description: 'The member, as in a QueryColumn.' }
         descending: { type: boolean }
       example: { name: email, type: text_lower }
     IndexCondition:
@@ -5475,8 +5472,7 @@ components:
           type: string
           description: |
             Present if the build has found rows that do not fit the columns or a column without any
-            value, or if the prefix seems to have a variable, such as `{sub}`, which is taken
-            literally. A list has it in `warnings` instead.
+            value. A list has it in `warnings` instead.
         built_ratio: { type: number, format: double, description: 'With `building`, an estimate from 0 to 1. A unique index is checked at 1.' }
         violations:
           type: array
@@ -5505,7 +5501,7 @@ components:
       example: { name: email, warning: 'None of the 9 rows that the build has indexed has a value in "emial". Check its spelling.' }
     QuotaSetting:
       type: object
-      description: Needs `prefix` or `prefix_base64`, of at most 1,024 bytes. The empty prefix stands for all keys.
+      description: Needs `prefix` or `prefix_base64`, of at most 1,024 bytes. The empty prefix stands for all keys. Braces as in `{sub}` need `prefix_base64`.
       required: [space, bytes]
       properties:
         space: { type: string, pattern: '^(raw|kv)$' }
@@ -5526,7 +5522,6 @@ components:
         used_bytes: { type: integer, format: int64, description: 'One copy, with old versions; 0 until it is measured.' }
         measured_at: { type: string, format: date-time, description: 'The last measurement of all regions; absent before the first.' }
         exceeded: { type: boolean }
-        warning: { type: string, description: 'Present if the prefix seems to have a variable, such as `{sub}`, which is taken literally.' }
       example: { name: shop, space: kv, prefix: shop/, bytes: 1073741824, used_bytes: 0, exceeded: false }
     QuotaList:
       type: object
@@ -5646,6 +5641,7 @@ components:
       description: |
         Allows `read`, `write` or both for the keys of one space that have a prefix. In a token with
         `jwt`, the prefix may name up to two claims, each followed by a slash, as in `users/{sub}/`.
+        In other tokens, such braces are literal and need `prefix_base64`.
       properties:
         space: { type: string, pattern: '^(raw|kv)$' }
         prefix: { type: string, description: 'Up to 1024 bytes; empty for all keys. One of the pair is required.' }
@@ -5754,7 +5750,6 @@ components:
         jwt: { $ref: '#/components/schemas/JwtRule' }
         fetched_jwks: { type: object, additionalProperties: {}, description: The usable keys of the last fetch that succeeded. getOwnToken leaves them out. }
         subject: { type: string, description: 'Only from getOwnToken: the `sub` of the JWT.' }
-        warning: { type: string, description: 'Present if a token without `jwt` seems to have a variable, such as `{sub}`, which is taken literally.' }
       example:
         name: shop
         id: '1798276380000000'
@@ -5855,7 +5850,7 @@ components:
         title: Key not found
         status: 404
         code: key_not_found
-        detail: Nothing is stored under this key, or its value has expired.
+        detail: Nothing is stored under this key, or its value has expired. /v1/kv and /v1/raw/kv have separate keys.
         retry: 'no'
         request_id: 01JD9Q7M3W
     FieldError:

@@ -68,9 +68,7 @@ extension Client {
             _ key: any MartletKey, _ patch: any Encodable, create: Bool = false,
             ttl: Duration? = nil, returnEntry: Bool = false
         ) throws -> Operation {
-            let patch = try ValueCoding.stored(patch)
-            try MergeShape.check(patch)
-            return change("merge", key, patch, create, ttl, returnEntry)
+            change("merge", key, try ValueCoding.stored(patch), create, ttl, returnEntry)
         }
 
         /// Applies the steps of a JSON Patch (RFC 6902).

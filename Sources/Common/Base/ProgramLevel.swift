@@ -27,9 +27,11 @@ package struct ProgramLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let release7 = ProgramLevel(11)
     /// Version 0.6.0.
     package static let release8 = ProgramLevel(12)
+    /// Version 0.7.0 added the step `remove_elements` of patches.
+    package static let release9 = ProgramLevel(13)
 
     /// The level of this program. A release has one level, however much it adds.
-    package static let current = release8
+    package static let current = release9
 
     package static func < (a: ProgramLevel, b: ProgramLevel) -> Bool { a.number < b.number }
     package var description: String { String(number) }

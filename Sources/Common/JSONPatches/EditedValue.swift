@@ -38,11 +38,12 @@ struct EditedValue {
                     throw .init(.testFailed)
                 }
             }
-        case .add, .remove, .replace, .append, .increment, .min, .max:
+        case .add, .remove, .replace, .append, .removeElements, .increment, .min, .max:
             try edit(at: step.path, spend) { (target) throws(PatchFailure) in
                 switch step.operation {
                 case .add: try target.adding(value)
-                case .remove: try target.removing()
+                case .remove: try target.removing(expecting: value, spend)
+                case .removeElements: try target.removingElements(equalTo: value, spend)
                 case .replace: try target.replacing(with: value)
                 case .append: try target.appending(value)
                 default: try target.calculating(step.operation, with: value)
@@ -114,6 +115,39 @@ private struct PatchTarget {
         return result
     }
 
+    /// RFC 6902 ignores the value of a `remove`. History with that rule: (1) a client appends a
+    /// tag, (2) it sends `remove` with the same path and value, (3) all its tags are gone. So the
+    /// value must fit wherever it could be meant to choose what is removed.
+    func removing(
+        expecting value: UnsafeRawBufferPointer, _ spend: Spend
+    ) throws(PatchFailure) -> Bytes {
+        let found = try existing()
+        let couldChoose = kind == .array || kind == .object || place.nameStart == nil
+        if !value.isEmpty, couldChoose, try !JSONComparison.isEqual(found, value, spend) {
+            throw PatchFailure(.testFailed)
+        }
+        return try removing()
+    }
+
+    /// Returns nil if there is no array, as `appending` would find before it creates one.
+    func removingElements(
+        equalTo value: UnsafeRawBufferPointer, _ spend: Spend
+    ) throws(PatchFailure) -> Bytes? {
+        guard exists, kind != .null else {
+            try requireParent()
+            return nil
+        }
+        guard kind == .array else { throw PatchFailure(.wrongType) }
+        var elements = JSONComparison.Elements(of: json.part(place.value))
+        var kept = [UInt8(ascii: "[")]
+        while let element = elements.next() {
+            guard try !JSONComparison.isEqual(element, value, spend) else { continue }
+            if kept.count > 1 { kept.append(Self.comma) }
+            kept += element
+        }
+        return try splicing(place.value, kept, json.part(0..<0), [UInt8(ascii: "]")])
+    }
+
     func appending(_ value: UnsafeRawBufferPointer) throws(PatchFailure) -> Bytes {
         guard exists, kind != .null else { return try creating(value, inArray: true) }
         guard kind == .array else { throw PatchFailure(.wrongType) }
@@ -144,9 +178,7 @@ private struct PatchTarget {
     private func creating(
         _ value: UnsafeRawBufferPointer, inArray: Bool = false
     ) throws(PatchFailure) -> Bytes {
-        guard kind == .object || kind == .null else {
-            throw PatchFailure(kind == .array ? .pathMissing : .wrongType)
-        }
+        try requireParent()
         try check(value, below: path.count + (inArray ? 1 : 0))
         var before = kind == .object ? separator : []
         var after = inArray ? [UInt8(ascii: "]")] : []
@@ -160,6 +192,12 @@ private struct PatchTarget {
         }
         if inArray { before.append(UInt8(ascii: "[")) }
         return try splicing(kind == .object ? end : place.value, before, value, after)
+    }
+
+    /// Only an object or null can get a missing member.
+    private func requireParent() throws(PatchFailure) {
+        guard kind != .object, kind != .null else { return }
+        throw PatchFailure(kind == .array ? .pathMissing : .wrongType)
     }
 
     private func check(_ value: UnsafeRawBufferPointer, below levels: Int) throws(PatchFailure) {

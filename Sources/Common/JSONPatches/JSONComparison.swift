@@ -76,7 +76,7 @@ enum JSONComparison {
         JSONStrings.withContent(of: JSONScanner.token(at: 0, of: string), in: string, body)
     }
 
-    private struct Elements {
+    struct Elements {
         private let array: UnsafeRawBufferPointer
         private var offset = 1
 

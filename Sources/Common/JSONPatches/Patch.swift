@@ -16,7 +16,7 @@ package struct Patch: Hashable, Sendable {
 
     /// Compact JSON. Stores exchange this form, and each checks it.
     package let text: Bytes
-    private let steps: [PatchStep]
+    let steps: [PatchStep]
     package let kind: Kind
 
     /// The kind that an object or an array stands for; nil for any other text.
@@ -35,15 +35,9 @@ package struct Patch: Hashable, Sendable {
         steps = kind == .merge ? [] : try text.lend(PatchStep.all)
     }
 
-    /// Whether a step that creates its parents has a path that ends with `/-`. Only the steps of
-    /// RFC 6902 read `-` as the end of an array; for the other steps it names a member `-`.
-    package var namesDashMember: Bool {
-        steps.contains { step in
-            switch step.operation {
-            case .append, .increment, .min, .max: step.path.endsWithDash
-            case .add, .remove, .replace, .test, .move, .copy: false
-            }
-        }
+    /// The first program that understands all its steps.
+    package var level: ProgramLevel {
+        steps.contains { $0.operation == .removeElements } ? .release9 : .release5
     }
 
     /// Returns the patched value as compact JSON.

@@ -50,13 +50,15 @@ package struct PatchFailure: Error, Hashable, Sendable {
         let subject = step.map { "Step \($0) of the patch" } ?? "The patch"
         return switch reason {
         case .notJSON: "The stored value is not JSON. Replace it with a put."
-        case .testFailed: "\(subject) is a test that is false. Read the value, and decide again."
+        case .testFailed:
+            "\(subject) is a test that is false, or a remove whose path has another value. Read "
+                + "the value, and decide again. remove_elements takes a value out of an array."
         case .pathMissing:
             "\(subject) names a path that the value lacks. Correct the path, or add it first."
         case .wrongType:
             "\(subject) meets a member of another type: increment, min and max need a number, "
-                + "append an array, and a parent must be an object or an array. Correct the path, "
-                + "or replace the member."
+                + "append and remove_elements an array, and a parent must be an object or an "
+                + "array. Correct the path, or replace the member."
         case .numberOverflow:
             "\(subject) needs more than \(ExactNumber.precisionMax) digits. Use shorter numbers."
         case .valueTooLarge:

@@ -1,4 +1,4 @@
-/// One step of a JSON Patch: an operation of RFC 6902, or one of four that calculate.
+/// One step of a JSON Patch: an operation of RFC 6902, or one of five for numbers and lists.
 internal import Base
 internal import JSONBytes
 
@@ -7,7 +7,7 @@ struct PatchStep: Hashable, Sendable {
         case add, remove, replace, test
         case move(from: JSONPointer)
         case copy(from: JSONPointer)
-        case increment, min, max, append
+        case increment, min, max, append, removeElements
     }
 
     let operation: Operation
@@ -43,24 +43,18 @@ struct PatchStep: Hashable, Sendable {
         return steps
     }
 
-    enum Likeness {
-        case valid
-        /// It has a known operation, a path and an operand, of which one has the wrong form.
-        case flawed
-        case unlike
-    }
-
-    /// Compares a compact JSON value with a step.
-    static func likeness(of text: UnsafeRawBufferPointer) -> Likeness {
+    /// Whether a compact JSON value has a known operation, a path and an operand, and so is meant
+    /// as a step, even if one of them has the wrong form.
+    static func isResembled(by text: UnsafeRawBufferPointer) -> Bool {
         var isComplete = false
         do throws(PatchMistake) {
             let members = try StepMembers(of: text)
             let hasOperand = members.value.token != nil || members.from.token != nil
             isComplete = members.path.token != nil && hasOperand
             _ = try PatchStep(members, at: 0)
-            return .valid
+            return true
         } catch {
-            return isComplete && error.field != "op" ? .flawed : .unlike
+            return isComplete && error.field != "op"
         }
     }
 
@@ -72,8 +66,13 @@ struct PatchStep: Hashable, Sendable {
             throw members.path.mistake("A patch cannot remove the whole value. Delete the key.")
         case .move(let from) where from.isAbove(path):
             throw members.from.mistake("A value cannot move into itself. Use copy.")
-        case .remove, .move, .copy: break
-        case .add, .replace, .test, .append, .increment, .min, .max:
+        case .move, .copy: break
+        case .remove:
+            // Generated clients send null for a value that a step does not have.
+            guard let token = members.value.token, JSONKind(members.step[token.start]) != .null
+            else { break }
+            value = offset + token.start..<offset + token.end
+        case .add, .replace, .test, .append, .removeElements, .increment, .min, .max:
             let token = try members.value.required()
             let needsNumber = operation == .increment || operation == .min || operation == .max
             guard !needsNumber || JSONKind(members.step[token.start]) == .number else {
@@ -143,10 +142,11 @@ private struct StepMembers {
         case "min": .min
         case "max": .max
         case "append": .append
+        case "remove_elements": .removeElements
         default:
             throw word.mistake(
                 "\"\(name)\" is no operation. Use add, remove, replace, move, copy, test, "
-                    + "increment, min, max or append.")
+                    + "increment, min, max, append or remove_elements.")
         }
     }
 

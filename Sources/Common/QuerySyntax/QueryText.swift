@@ -141,8 +141,8 @@ extension QueryText {
         return names
     }
 
-    /// Reads `id:int64,amount:decimal(12,2)`. A name with a dot is a path, unless it has too
-    /// many parts for one. A space beside a comma may belong to the list or to the name.
+    /// Reads `id:int64,amount:decimal(12,2)`. A space beside a comma may belong to the list or to
+    /// the name.
     package mutating func add(columns list: Bytes) throws(QueryMistake) {
         for item in Self.names(in: list) {
             guard let colon = item.lastIndex(of: UInt8(ascii: ":")) else {
@@ -152,10 +152,10 @@ extension QueryText {
             }
             let type = String(decoding: item[(colon + 1)...], as: UTF8.self)
             let name = Bytes(item[..<colon])
-            let isPath = name.contains(Self.dot) && Self.isValid(path: name)
             let mayTrim = name.trimmed != name
             columns.append(
-                Column(name: name, type: type, path: isPath ? name : nil, mayTrim: mayTrim))
+                Column(name: name, type: type, path: ColumnPath.implied(by: name), mayTrim: mayTrim)
+            )
         }
     }
 

@@ -65,9 +65,6 @@ package struct AnswerFormat: Hashable, Sendable {
     package var lane: Lane
     package var isPretty = false
     package var encoding = ValueEncoding.text
-    /// The written value is a form, which includes the lines around its file. The response contains
-    /// a hint.
-    package var hasStoredForm = false
     /// See `EntityTagList.alteredTags`.
     package var alteredTags: [Fingerprint] = []
     package var alteredVersions: [Timestamp] = []

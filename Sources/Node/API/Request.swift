@@ -181,19 +181,13 @@ extension Request {
 
     /// Whether the body is a multipart form (RFC 7578), which `curl -F` and web pages use for
     /// files.
-    var isForm: Bool {
+    private var isForm: Bool {
         let type = headers[.contentType] ?? []
         return type.count > 10
             && zip(type, "multipart/".utf8).allSatisfy { $0 == $1 || $0 | 0x20 == $1 }
     }
 
-    /// The hint in the response if a form was stored as a value.
-    static let formHint =
-        "The value is a form: the lines that curl -F puts around a file are stored with it. "
-        + "To store the file alone: curl -T FILE URL"
-
-    /// Refuses forms in all routes except the PUT of a value, which accepts any Content-Type. A
-    /// form adds lines around the contents that the client does not expect to be stored.
+    /// A form adds lines around the contents that the client does not expect to be stored.
     func refuseForm() throws(Problem) {
         guard isForm else { return }
         throw .mistake(

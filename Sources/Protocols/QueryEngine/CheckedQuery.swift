@@ -67,6 +67,12 @@ struct CheckedQuery: Sendable {
             || alternatives.contains { $0.column == place }
     }
 
+    /// The place of `_value`, unless it is unused or is declared with a path.
+    var valueColumn: Int? {
+        guard let place = places[Self.valueName], columns[place].path == nil else { return nil }
+        return usesWholeValue || usedMembers.contains(place) ? place : nil
+    }
+
     /// Whether a condition concerns `_key`.
     var restrictsKeys: Bool {
         func isOnKey(_ each: Condition) -> Bool { columns[each.column].source == .key }

@@ -91,7 +91,10 @@ package final class IndexColumns: Hashable, Sendable {
             .init(column: $0.column.name, operation: $0.operation, constants: $0.constants)
         }
         query = try Query(text)
-        layout = query.layout
+        var layout = query.layout
+        // Cells are frozen, so a value that is no object stays odd, also for a column `_value`.
+        layout.valueColumn = nil
+        self.layout = layout
         list = query.columns[columns.indices].firstIndex { $0.type == .json }
         for place in columns.indices {
             if let detail = mistake(at: place) { throw QueryMistake(.columns, place, detail) }

@@ -91,7 +91,9 @@ package enum QueryFailure: Error, Hashable, Sendable {
                 ? "is no text. Declare _key as bytes"
                 : "has \(String(decoding: shown, as: UTF8.self)) in \(column.name.cited), which is "
                     + "no \(column.type.name). \(advice)"
-        case .mismatch: return "has a value that is no JSON object. Correct it"
+        case .mismatch:
+            return "has a value that is no JSON object. Correct it, read a number, a string or a "
+                + "list as the only column _value"
         case .indexUnusable(let reason):
             let name = Bytes((query.text.index ?? "").utf8)
             return "The index \(name.cited) cannot serve this query: \(reason)"

@@ -106,7 +106,7 @@ extension Transaction.Operation {
         case .patch(let write):
             .init(
                 .put, .key(write.key), .stores, .everywhere, bytes: write.patch.text.count,
-                since: .release5, needs: .json.union(.allStores))
+                since: write.patch.level, needs: .json.union(.allStores))
         case .insert(let insert):
             .init(
                 .put, .newKey(insert.key, prefix: insert.prefix), .stores, .oneRequest,

@@ -118,6 +118,19 @@ private let furtherSteps = #"""
     {"a":"1"} | increment /a 1 | wrongType
     {"a":1} | min /a/b 1 | wrongType
     {"a":{}} | append /a 1 | wrongType
+    {"a":["x","y"]} | remove /a "y" | testFailed
+    {"a":{"x":1}} | remove /a "x" | testFailed
+    {"a":["x","y"]} | remove /a/0 "y" | testFailed
+    {"a":["x","y"],"b":[1]} | remove /a/1 "y"; remove /b [1.0] | {"a":["x"]}
+    {"a":[1],"b":2} | remove /a null; remove /b "" | {}
+    {"a":[1,"1",1.0,[1],1]} | remove_elements /a 1 | {"a":["1",[1]]}
+    [{"x":1,"y":2},null] | remove_elements . {"y":2,"x":1}; remove_elements . null | []
+    {"a":null} | remove_elements /a 1; remove_elements /b/c 1 | {"a":null}
+    {"a":[1],"a":[1,2]} | remove_elements /a 1 | {"a":[2]}
+    {"a":{"x":1}} | remove_elements /a "x" | wrongType
+    {"a":1} | remove_elements /a/b 1 | wrongType
+    {"a":[1]} | remove_elements /a/- 1 | pathMissing
+    {"a":[1]} | remove_elements /a | invalid value
     [] | increment /0 1 | pathMissing
     {} | increment /a "1" | invalid value
     {} | add /a | invalid value

@@ -58,14 +58,14 @@ def read(node, body):
         page = node.succeed("POST", "/v1/query", body | {"prefix": "k/", "cursor": cursor})
         rows += page["rows"]
         if page["scanned"]:
-            reports.append({*page.get("missing_columns", []), page.get("hint")} - {None})
+            reports.append(set(page.get("missing_columns", [])))
         if not (cursor := page.get("next_cursor")):
             return rows, set.intersection(*reports or [set()])
     pytest.fail("the pages do not end")
 
 
 @pytest.mark.parametrize("names", ["n first middle last", "n first last typo a.b"])
-def test_rows_missing_columns_and_hints_are_equal(nodes, names):
+def test_rows_and_missing_columns_are_equal(nodes, names):
     columns = [{"name": name, "type": "int64"} for name in names.split()]
     for selection in SELECTIONS:
         for shape in [*SHAPES, {"group_by": names.split()}]:

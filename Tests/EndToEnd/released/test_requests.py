@@ -17,15 +17,6 @@ def test_a_name_with_too_many_dots_for_a_path_is_a_member(node):
     assert "16 parts" in node.send("POST", "/v1/query", {"columns": [column]}).json()["detail"]
 
 
-def test_a_name_in_a_post_stays_a_member_and_gets_a_hint(node):
-    node.succeed("PUT", "/v1/kv/t", {"user": {"name": "ada"}})
-    column = {"name": "user.name", "type": "text"}
-    page = node.succeed("POST", "/v1/query", {"columns": [column]})
-    assert page["rows"] == [{"user.name": None}] and "path" in page["hint"]
-    page = node.succeed("POST", "/v1/query", {"columns": [column | {"path": "user.name"}]})
-    assert page["rows"] == [{"user.name": "ada"}] and "hint" not in page
-
-
 def test_any_x_idempotency_key_but_an_empty_one_protects_a_write(node):
     def increment(name):
         headers = {"X-Idempotency-Key": name}

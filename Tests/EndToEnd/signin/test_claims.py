@@ -1,5 +1,6 @@
 """Which token the claims of a JWT prove, and which keys they give."""
 
+import base64
 import json
 import re
 import time
@@ -49,6 +50,20 @@ def site(shared_site):
             shared_site.admin.send(f"DELETE /v1/tokens/{token['name']}")
 
 
+def test_a_ban_overrides_every_token_of_its_audience(site):
+    site.create("accounting", "payroll/", claims={"groups": "money", "level": "3"})
+    site.create("apps", "apps/", audience_claim="azp")
+    audience = site.issuer.rule()["audience"]
+    clerk, app = {"groups": ["money"], "level": 3}, {"aud": None, "azp": audience}
+    site.create("zero", claims={"sub": "u18"})
+    site.create("elsewhere", claims={"sub": "u19"}, audience="another")
+    for claims, prefix in (clerk, "payroll/"), (app, "apps/"):
+        assert site.prefixes(sub="u18", **claims) == []
+        assert site.prefixes(sub="u19", **claims) == [prefix]
+    site.admin.send("DELETE /v1/tokens/zero")
+    assert site.prefixes(sub="u18", **clerk) == ["payroll/"]
+
+
 def test_no_subject_reaches_the_keys_of_another(site):
     site.create("users", "users/{sub}/")
     homes = {sub: sub for sub in ("a", "A", "ab", "..", "{sub}", "\u00e9", "e\u0301")}
@@ -76,7 +91,8 @@ def test_braces_need_a_slash_with_jwt_and_are_literal_without(site):
     body = {"rights": [right("kv", "users/{sub}")], "jwt": site.issuer.rule()}
     refusal = send(site.node, site.admin.secret, "PUT /v1/tokens/users", body)
     assert refusal.status == 400 and "/rights/0/prefix" in refusal.text
-    secret = site.admin.create("literal", *body["rights"])
+    literal = {"prefix": None, "prefix_base64": base64.b64encode(b"users/{sub}").decode()}
+    secret = site.admin.create("literal", body["rights"][0] | literal)
     assert send(site.node, secret, "PUT /v1/kv/users/%7Bsub%7D", b"x").status == 200
 
 

@@ -1,9 +1,9 @@
-"""Outside the rights of a token with `jwt`, a variable is accepted, literal, and warned of."""
+"""Outside the rights of a token with `jwt`, a variable is refused, and base64 gives braces."""
+
+import base64
 
 import pytest
-from admin import right
-
-WARNING = "warning[variable_is_literal]: {sub} "
+from admin import right, send
 
 
 @pytest.mark.parametrize(
@@ -16,28 +16,33 @@ WARNING = "warning[variable_is_literal]: {sub} "
         "backup file --prefix talk/%s/",
     ],
 )
-def test_the_commands_warn_and_succeed(admin, programs, line):
+def test_the_commands_refuse_a_variable(admin, programs, line):
     programs.variables["MARTLET_TOKEN_FILE"] = str(admin.file)
     admin.create("app", right("kv", ""))
-    assert WARNING in programs.run("martlet", *(line % "{sub}").split()).messages
-    other = (line % '{"a":1}{}').replace("each", "other")
-    assert "warning" not in programs.run("martlet", *other.split()).messages
+    refused = programs.run("martlet", *(line % "{sub}").split(), status=64)
+    assert "{sub}" in refused.messages and "base64" in refused.messages
+    programs.run("martlet", *(line % '{"a":1}{}').split())
 
 
-def test_the_routes_warn_and_succeed(admin, issuer):
-    def warnings(name, prefix):
-        quota = {"space": "kv", "prefix": prefix, "bytes": 1 << 20}
-        index = {"prefix": prefix, "columns": [{"name": "a", "type": "text"}]}
-        quotas = admin.send(f"PUT /v1/quotas/{name}", quota).json()["quotas"]
-        declared = [
-            next(each for each in quotas if each["name"] == name),
-            admin.send(f"PUT /v1/indexes/{name}", index).json(),
-            admin.send(f"PUT /v1/tokens/{name}", {"rights": [right("kv", prefix)]}).json(),
-        ]
-        assert [each["name"] for each in declared] == [name] * 3
-        return [each.get("warning", "none").split()[0] for each in declared]
+def bodies(**prefix):
+    return {
+        "quotas": {"space": "kv", "bytes": 1 << 20} | prefix,
+        "indexes": {"columns": [{"name": "a", "type": "text"}]} | prefix,
+        "tokens": {"rights": [{"space": "kv", "read": True} | prefix]},
+    }
 
-    assert warnings("a", "{/{/org/id}/") == ["{/org/id}"] * 3
-    assert warnings("b", "{a b}/{c") == ["none"] * 3
+
+def test_the_routes_take_such_braces_only_in_base64(admin, issuer):
+    prefix = "{/{/org/id}/"
+    for kind, body in bodies(prefix=prefix).items():
+        refusal = send(admin.node, admin.secret, f"PUT /v1/{kind}/braces", body)
+        assert refusal.status == 400 and "{/org/id}" in refusal.json()["detail"], refusal
+        assert b"braces" not in admin.send(f"GET /v1/{kind}").body
+    encoded = base64.b64encode(prefix.encode())
+    for kind, body in bodies(prefix_base64=encoded.decode()).items():
+        admin.send(f"PUT /v1/{kind}/braces", body)
+        assert encoded in admin.send(f"GET /v1/{kind}").body
+    for kind, body in bodies(prefix="{a b}/{c").items():
+        assert b"{a b}" in admin.send(f"PUT /v1/{kind}/other", body).body
     admin.create("users", right("kv", "talk/{sub}/"), jwt=issuer.rule())
-    assert "warning" not in admin.send("GET /v1/tokens/users").json()
+    assert admin.send("GET /v1/tokens/users").json()["rights"][0]["prefix"] == "talk/{sub}/"

@@ -113,13 +113,6 @@ def test_a_repetition_gets_the_first_success_or_failure(cluster, keys):
     assert stored(cluster) == dict.fromkeys(keys, '{"n":1}')
 
 
-def test_the_kind_of_a_patch_belongs_to_its_request(cluster):
-    name, path = named(), "/v1/kv/k?create=true"
-    ok(cluster[0].send("PATCH", path, [], name))
-    as_merge = name | {"Content-Type": "application/merge-patch+json"}
-    problem(cluster[0].send("PATCH", path, [], as_merge), 422, "idempotency_key_reused")
-
-
 @pytest.mark.long
 @pytest.mark.parametrize("keys", ["ijklm", "abkyz"])
 def test_a_short_request_causes_neither_a_huge_commit_nor_endless_work(cluster, keys):
@@ -202,34 +195,44 @@ def test_a_patch_of_the_wrong_shape_is_refused(cluster):
     assert stored(cluster) == {"k": '{"n":1}'}
 
 
-@pytest.mark.parametrize("value", [[], [1], [{"op": "read", "path": "/a", "value": 1}], "[1]"])
-def test_a_merge_of_other_data_replaces_the_value(cluster, value):
+@pytest.mark.parametrize("value", [[], [1], "[1]", 7, LIKE[0], LIKE[0] | {"path": "n"}])
+def test_a_merge_never_replaces_the_value_or_stores_a_step(cluster, value):
+    send, merge = cluster[0].send, {"Content-Type": "application/merge-patch+json"}
     store(cluster, k='{"n":1}')
     body = {"then": [{"op": "merge", "key": "k", "value_json": value}]}
-    [result] = ok(cluster[0].send("POST", "/v1/txn", body)).json()["results"]
-    assert "whole value" in result["hint"]
-    assert json.loads(stored(cluster)["k"]) == value
+    problem(send("POST", "/v1/txn", body), 400, "invalid_argument")
+    problem(send("PATCH", "/v1/kv/k", json.dumps(value), merge), 400, "invalid_argument")
+    assert stored(cluster) == {"k": '{"n":1}'}
 
 
-def test_append_with_the_path_of_add_gets_a_hint(cluster):
+def test_append_with_the_path_of_add_is_refused(cluster):
     store(cluster, k="{}")
     steps = [{"op": "append", "path": "/tags/-", "value": "a"}]
-    assert "such as /tags" in ok(cluster[0].send("PATCH", "/v1/kv/k", steps)).json()["hint"]
-    # The result must not depend on the release of the leader.
-    assert stored(cluster) == {"k": '{"tags":{"-":["a"]}}'}
+    refusal = problem(cluster[0].send("PATCH", "/v1/kv/k", steps), 400, "invalid_argument")
+    assert "such as /tags" in refusal["detail"]
+    assert stored(cluster) == {"k": "{}"}
 
 
-def test_a_patch_that_may_surprise_gets_a_hint(cluster):
+def test_a_time_to_live_needs_create(cluster):
     send = cluster[0].send
-    merge = {"Content-Type": "application/merge-patch+json"}
-    assert "hint" not in ok(send("PATCH", "/v1/kv/k?create=true&ttl_seconds=600", {})).json()
-    assert "touch" in ok(send("PATCH", "/v1/kv/k?ttl_seconds=9", {})).json()["hint"]
-    assert "step" in ok(send("PATCH", "/v1/kv/k", LIKE[0], merge)).json()["hint"]
-    flawed = {"op": "increment", "path": "likes", "value": 1}
-    assert "step" in ok(send("PATCH", "/v1/kv/k", flawed)).json()["hint"]
+    assert "expires_at" in ok(send("PATCH", "/v1/kv/k?create=true&ttl_seconds=600", {})).json()
     txn = Txn(cluster)
-    assert "touch" in ok(send("PATCH", f"/v1/kv/k?ttl_seconds=9&txn={txn.id}", {})).json()["hint"]
-    ok(txn.rollback())
-    body = {"ops": [{"op": "merge", "key": "k", "value": "null"}]}
-    assert "whole value" in ok(send("POST", "/v1/batch", body)).json()["results"][0]["hint"]
-    assert stored(cluster) == {"k": "null"}
+    for request in [
+        ("PATCH", "/v1/kv/k?ttl_seconds=9", LIKE),
+        ("PATCH", f"/v1/kv/k?ttl_seconds=9&txn={txn.id}", LIKE),
+        ("POST", "/v1/batch", {"ops": [patch("k", ttl_seconds=9)]}),
+    ]:
+        assert "touch" in problem(send(*request), 400, "invalid_argument")["detail"]
+    ok(txn.commit())
+    assert stored(cluster) == {"k": "{}"}
+
+
+def test_the_opposite_of_append_removes_only_its_element(cluster):
+    store(cluster, k='{"tags":["raft"]}')
+    tag = {"path": "/tags", "value": "draft"}
+    for node in cluster[0], cluster[1], cluster[2]:
+        ok(node.send("PATCH", "/v1/kv/k", [tag | {"op": "append"}] * 2))
+        refused = node.send("PATCH", "/v1/kv/k", [tag | {"op": "remove"}])
+        assert "remove_elements" in problem(refused, 409, "patch_failed")["detail"]
+        ok(node.send("PATCH", "/v1/kv/k", [tag | {"op": "remove_elements"}]))
+        assert stored(cluster) == {"k": '{"tags":["raft"]}'}

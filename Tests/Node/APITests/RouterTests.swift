@@ -111,7 +111,9 @@ import Transactions
             return
         }
         let problem = Problem(
-            .keyNotFound, "Nothing is stored under this key, or its value has expired.")
+            .keyNotFound,
+            "Nothing is stored under this key, or its value has expired. /v1/kv and /v1/raw/kv "
+                + "have separate keys.")
         #expect(
             respond(to: raw, with: [.raw(.missing)], requestID: id)
                 == Response(problem, requestID: id))

@@ -4,30 +4,32 @@ import JSONPatches
 import Testing
 
 @Suite struct MistakeTests {
-    @Test func theShapesOfMergePatches() throws {
+    private func isAccepted(_ kind: Patch.Kind, _ text: String) throws -> Bool {
+        let patch = try Patch(kind, Bytes(text.utf8))
+        return (try? patch.checkIntent()) != nil
+    }
+
+    @Test func aMergeIsAnObjectThatIsNoStep() throws {
         let step = #"{"op":"add","path":"/a","value":1}"#
-        let shapes: [String: Patch.Shape] = [
-            "{}": .ordinary, #"{"path":"/a"}"#: .ordinary, #"{"op":"pay","path":"/a"}"#: .ordinary,
-            #"{"op":"remove","path":"/a","by":"Ann"}"#: .ordinary, step: .singleStep,
-            #" { "path" : "/a", "op" : "remove" }"#: .singleStep, "[\(step)]": .steps,
-            #""{\"a\":1}""#: .quoted, #""[{\"op\":\"remove\",\"path\":\"/a\"}]""#: .quoted,
-            "[]": .replacement, "[\(step),1]": .steps, "[1,\(step)]": .replacement,
-            "null": .replacement, #"{"op":"add","path":"a","value":1}"#: .flawedStep,
-            #""""#: .replacement, #""[1]""#: .replacement, #""{a}""#: .replacement,
+        let data = [
+            "{}", #"{"path":"/a"}"#, #"{"op":"pay","path":"/a"}"#,
+            #"{"op":"remove","path":"/a","by":"Ann"}"#,
         ]
-        for (text, shape) in shapes {
-            #expect(try Patch(.merge, Bytes(text.utf8)).shape == shape, "\(text)")
-        }
-        #expect(try Patch(.steps, Bytes("[\(step)]".utf8)).shape == .ordinary)
+        let mistakes = [
+            step, #" { "path" : "/a", "op" : "remove" }"#, #"{"op":"add","path":"a","value":1}"#,
+            "[\(step)]", #""{\"a\":1}""#, "[]", "null", "7",
+        ]
+        for text in data { #expect(try isAccepted(.merge, text), "\(text)") }
+        for text in mistakes { #expect(try !isAccepted(.merge, text), "\(text)") }
     }
 
     @Test(arguments: [
-        ("append", "/tags/-", true), ("increment", "/-", true), ("add", "/tags/-", false),
-        ("append", "/tags-", false), ("append", "/-/", false), ("append", "", false),
+        ("append", "/tags/-", false), ("increment", "/-", true), ("add", "/tags/-", true),
+        ("append", "/tags-", true), ("append", "/-/", true), ("append", "", true),
     ])
-    func aDashThatIsNoEndOfAnArray(operation: String, path: String, isMember: Bool) throws {
+    func appendTakesThePathOfTheArray(operation: String, path: String, isRight: Bool) throws {
         let text = #"[{"op":"\#(operation)","path":"\#(path)","value":1}]"#
-        #expect(try Patch(.steps, Bytes(text.utf8)).namesDashMember == isMember)
+        #expect(try isAccepted(.steps, text) == isRight)
     }
 
     @Test func aSpaceAfterACommaIsAPartOfTheNameOnlyInRowsThatHaveIt() throws {

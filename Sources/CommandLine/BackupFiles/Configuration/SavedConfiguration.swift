@@ -54,7 +54,8 @@ package struct SavedConfiguration: Equatable, Sendable {
     init(saved: AnswerObject, indexes: [SavedIndex]) {
         self.indexes = indexes
         func items(_ name: String) -> [Item] {
-            saved.object(name)?.members.map { Item(name: $0.name, json: $0.value.encoded) } ?? []
+            let members = saved.object(name)?.members ?? []
+            return members.map { Item(name: $0.name, json: $0.value.asRequest.encoded) }
         }
         settings = items("settings").map { $0.renaming("replica_count", to: "replicas") }
         quotas = items("quotas")

@@ -22,7 +22,7 @@ package struct SavedIndex: Hashable, Sendable {
             let members = object.members.filter { !progress.contains($0.name) }
             let body = AnswerValue.object(members.filter { $0.name != "name" })
             return SavedIndex(
-                item: .init(name: object.text("name") ?? "", json: body.encoded),
+                item: .init(name: object.text("name") ?? "", json: body.asRequest.encoded),
                 keys: KeyRange(prefix: Key(object.bytes("prefix") ?? [])),
                 isUnique: object.flag("unique") == true, json: AnswerValue.object(members).encoded)
         }

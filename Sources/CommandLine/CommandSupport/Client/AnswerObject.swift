@@ -23,6 +23,8 @@ package enum AnswerValue {
 package struct AnswerMember {
     package var name: String
     package var value: AnswerValue
+
+    package init(name: String, value: AnswerValue) { (self.name, self.value) = (name, value) }
 }
 
 package struct AnswerObject {

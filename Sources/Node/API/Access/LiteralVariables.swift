@@ -1,6 +1,7 @@
-/// The warning about a prefix such as `users/{sub}/` in a place that has no variables.
+/// Refuses a prefix such as `users/{sub}/` in a place that has no variables, where it would match
+/// none of the keys that are meant.
 ///
-/// It is no error, because keys may contain braces, and earlier releases have accepted them.
+/// Keys may contain such braces, so `prefix_base64` still gives them, and responses use that form.
 package import Base
 internal import JSONBytes
 
@@ -22,18 +23,22 @@ extension Key {
     }
 }
 
-extension JSONWriter {
-    /// Writes the member `warning`, if one of the prefixes needs it.
-    mutating func warnOfVariable(in prefixes: [Key]) {
-        if let warning = prefixes.compactMap(\.variableWarning).first { member("warning", warning) }
+extension Fields {
+    /// - Parameter advice: how this request can concern the folder of each user, as a sentence.
+    func refuseVariable(in prefix: Bytes, advice: String) throws(Problem) {
+        guard !names.contains(.prefixBase64), let variable = Key(prefix).apparentVariable else {
+            return
+        }
+        throw mistake(
+            .invalidArgument, .prefix,
+            "\(variable) is a variable only in the rights of a token with jwt. \(advice) If the "
+                + "keys really contain these braces, give prefix_base64.")
     }
 }
 
-extension Key {
-    var variableWarning: String? {
-        apparentVariable.map {
-            "\($0) matches only keys with these braces. Only the rights of a token with jwt have "
-                + "variables."
-        }
+extension JSONWriter {
+    /// Writes a prefix without variables in the form that a request may have.
+    mutating func write(literalPrefix prefix: Key) {
+        twin("prefix", "prefix_base64", prefix.bytes, alwaysBase64: prefix.apparentVariable != nil)
     }
 }

@@ -73,7 +73,6 @@ extension Token {
         json.member("id", String(stored.id))
         if let signIn { json.member("subject", signIn.jwt.claims.subject) }
         terms.writeMembers(to: &json, showsRule: signIn == nil)
-        if terms.jwt == nil { json.warnOfVariable(in: terms.rights.map(\.prefix)) }
         if !fetchedKeys.isEmpty {
             json.name("fetched_jwks")
             JWTKey.write(fetchedKeys, to: &json)
@@ -91,7 +90,11 @@ extension TokenTerms {
         for right in rights {
             json.beginObject()
             json.member("space", right.space.rawValue)
-            json.twin("prefix", "prefix_base64", right.prefix.bytes)
+            if jwt == nil {
+                json.write(literalPrefix: right.prefix)
+            } else {
+                json.twin("prefix", "prefix_base64", right.prefix.bytes)
+            }
             json.member("read", right.actions.contains(.read))
             json.member("write", right.actions.contains(.write))
             json.endObject()

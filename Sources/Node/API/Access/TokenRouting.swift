@@ -79,7 +79,17 @@ extension Router {
         _ name: String, _ request: Request, mustBeNew: Bool
     ) throws(Problem) -> TokenChange {
         try readBody(request, allowed: tokenNames) { (_, fields) throws(Problem) in
-            try put(name, fields, mustBeNew: mustBeNew)
+            let change = try put(name, fields, mustBeNew: mustBeNew)
+            if !fields.names.contains(.jwt) { try refuseVariables(inRightsOf: fields) }
+            return change
+        }
+    }
+
+    /// The tokens of a backup do not pass this check, because they keep their meaning.
+    private static func refuseVariables(inRightsOf token: Fields) throws(Problem) {
+        _ = try token.objects(.rights, rightNames) { (right) throws(Problem) in
+            try right.refuseVariable(
+                in: right.bytes(.prefix) ?? [], advice: "Add jwt, or name one folder.")
         }
     }
 

@@ -23,6 +23,8 @@ extension Router {
                     "Must have at most \(Limits.quotaPrefixBytes) bytes, as in \"shop/\". \"\" "
                         + "stands for all keys.")
             }
+            try fields.refuseVariable(
+                in: prefix, advice: "To limit each user, give the token write_bytes_per_day.")
             guard let bytes = try fields.integer(.bytes, in: Limits.quotaBytes) else {
                 throw fields.mistake(.invalidArgument, .bytes, "Give the limit, as in 1000000.")
             }
@@ -40,12 +42,11 @@ extension JSONWriter {
             beginObject()
             member("name", quota.name)
             member("space", quota.space.rawValue)
-            twin("prefix", "prefix_base64", quota.prefix.bytes)
+            write(literalPrefix: quota.prefix)
             member("bytes", quota.bytes)
             member("used_bytes", quota.usedBytes)
             if let time = quota.measuredAt { member("measured_at", time.rfc3339) }
             member("exceeded", quota.isExceeded)
-            warnOfVariable(in: [quota.prefix])
             endObject()
         }
         endArray()

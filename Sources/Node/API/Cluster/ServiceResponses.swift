@@ -31,19 +31,14 @@ extension Response {
             json.name("links")
             json.beginObject()
             json.member("page", Route.page.template)
-            json.member("value", Route.rawValue.template)
-            json.member("entry", Route.rawEntry.template + "?key=")
-            json.member("scan", Route.rawScan.template + "?prefix=")
-            json.member("count", Route.rawCount.template + "?prefix=")
-            json.member("batch", Route.rawBatch.template)
-            json.member("delete_range", Route.rawDeleteRange.template)
-            json.member("compare_and_swap", Route.rawCompareAndSwap.template)
-            json.member("touch", Route.rawTouch.template)
-            json.member("increment", Route.rawIncrement.template)
-            json.member("versioned_value", Route.value.template)
-            json.member("versioned_entry", Route.entry.template + "?key=")
-            json.member("versioned_scan", Route.scan.template + "?prefix=")
-            json.member("versioned_count", Route.count.template + "?prefix=")
+            json.member("value", Route.value.template)
+            json.member("entry", Route.entry.template + "?key=")
+            json.member("scan", Route.scan.template + "?prefix=")
+            json.member("count", Route.count.template + "?prefix=")
+            json.member("batch", Route.batch.template)
+            json.member("delete_range", Route.deleteRange.template)
+            json.member("touch", Route.touch.template)
+            json.member("increment", Route.increment.template)
             json.member("watch", Route.watch.template + "?prefix=")
             json.member("changes", Route.changes.template + "?prefix=&since=")
             json.member("query", Route.query.template + "?select=_key&prefix=")
@@ -54,8 +49,10 @@ extension Response {
             json.member("undo", Route.undo.template)
             json.member("settings", Route.settings.template)
             json.member("commit", Route.commit.template)
+            json.member("open_transactions", Route.begin.template)
             json.member("locks", Route.locks.template)
             json.member("stored_versions", Route.storedVersions.template + "?key=")
+            json.writeRawLinks()
             json.member("stores", Route.stores.template)
             json.member("regions", Route.regions.template)
             json.member("moves", Route.moves.template)
@@ -208,5 +205,19 @@ extension Response {
         response.requestID = requestID
         response.isStorable = false
         return response
+    }
+}
+
+extension JSONWriter {
+    fileprivate mutating func writeRawLinks() {
+        member("raw_value", Route.rawValue.template)
+        member("raw_entry", Route.rawEntry.template + "?key=")
+        member("raw_scan", Route.rawScan.template + "?prefix=")
+        member("raw_count", Route.rawCount.template + "?prefix=")
+        member("raw_batch", Route.rawBatch.template)
+        member("raw_delete_range", Route.rawDeleteRange.template)
+        member("raw_compare_and_swap", Route.rawCompareAndSwap.template)
+        member("raw_touch", Route.rawTouch.template)
+        member("raw_increment", Route.rawIncrement.template)
     }
 }

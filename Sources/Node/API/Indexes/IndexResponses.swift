@@ -20,15 +20,8 @@ extension Response {
         let status = verdict == .created ? 201 : 200
         self = .json(status: status, pretty: pretty, requestID: requestID) { json in
             guard change != .list, let index = indexes.first else { return json.write(indexes) }
-            json.write(index, warning: index.fullWarning)
+            json.write(index, warning: index.warning)
         }
-    }
-}
-
-extension DeclaredIndex {
-    fileprivate var fullWarning: String? {
-        let all = [definition.prefix.variableWarning, warning].compactMap { $0 }
-        return all.isEmpty ? nil : all.joined(separator: " ")
     }
 }
 
@@ -42,7 +35,7 @@ extension JSONWriter {
         beginArray()
         for index in indexes { write(index, warning: nil) }
         endArray()
-        let warnings = indexes.compactMap { index in index.fullWarning.map { (index.name, $0) } }
+        let warnings = indexes.compactMap { index in index.warning.map { (index.name, $0) } }
         if !warnings.isEmpty {
             name("warnings")
             beginArray()
@@ -90,7 +83,7 @@ extension JSONWriter {
 
     private mutating func writeMembers(of definition: IndexDefinition) {
         member("name", definition.name)
-        twin("prefix", "prefix_base64", definition.prefix.bytes)
+        write(literalPrefix: definition.prefix)
         name("columns")
         beginArray()
         for column in definition.columns.declared {

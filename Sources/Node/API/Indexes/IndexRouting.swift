@@ -51,6 +51,8 @@ extension Router {
                     "Required, with at most \(Limits.indexPrefixBytes) bytes, as in \"users/\". "
                         + "\"\" stands for all keys.")
             }
+            try fields.refuseVariable(
+                in: prefix, advice: "End the prefix before it, and set per_folder.")
             let columns = try fields.indexColumns()
             let conditions = try fields.indexConditions()
             let isPerFolder = try fields.flag(.perFolder) == true
@@ -82,9 +84,18 @@ extension Fields {
         }
     }
 
+    /// An index is often declared before its first row, so no query could report a missing column.
     private func indexColumn() throws(Problem) -> IndexColumn {
-        IndexColumn(
-            name: try required(.name), type: try word(.type), path: try bytes(.path),
+        let column = try column()
+        if try bytes(.path) ?? column.name == column.name, ColumnPath.isSuspect(column.name) {
+            throw mistake(
+                .invalidArgument, .name,
+                "Would be the name of a member, with all its signs and spaces. Write a nested "
+                    + "member as profile.email or tags.0. If that name is meant, give it as the "
+                    + "path \(PointerParts.pointer(to: [column.name]).cited).")
+        }
+        return IndexColumn(
+            name: column.name, type: column.type, path: column.path,
             isDescending: try flag(.descending) == true)
     }
 }

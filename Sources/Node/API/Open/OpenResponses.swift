@@ -39,7 +39,6 @@ func respond(
         json.member("state", state)
         if let version = report.version { json.member("version", quoted: version.rawValue) }
         if let expiresAt = report.expiresAt { json.member("expires_at", expiresAt.rfc3339) }
-        if call.kind == .step, let hint = call.work.then.first?.hint { json.member("hint", hint) }
         if call.kind == .begin, !report.outcomes.isEmpty { json.write(report.outcomes, of: steps) }
         json.endObject()
     }

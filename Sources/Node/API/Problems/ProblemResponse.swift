@@ -184,7 +184,9 @@ extension Problem {
     }
 
     static let valueMissing = Problem(
-        .keyNotFound, "Nothing is stored under this key, or its value has expired.")
+        .keyNotFound,
+        "Nothing is stored under this key, or its value has expired. /v1/kv and /v1/raw/kv have "
+            + "separate keys.")
 
     /// Writes the problem object.
     func write(to json: inout JSONWriter, requestID: Bytes?) {

@@ -92,13 +92,6 @@ extension JSONWriter {
         beginArray()
         for column in missing { string(column.name) }
         endArray()
-        // Released programs rely on a name for a top-level member, so it cannot become a path.
-        guard missing.contains(where: { $0.path == nil && $0.name.contains(UInt8(ascii: ".")) })
-        else { return }
-        member(
-            "hint",
-            "In a POST, a name with a dot reads the top-level member of that name. For a nested "
-                + "member, give the column a path with the same text.")
     }
 }
 

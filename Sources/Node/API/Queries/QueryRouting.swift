@@ -163,10 +163,7 @@ extension Fields {
         text.selection = try texts(.select)
         text.groupColumns = try texts(.groupBy) ?? []
         text.columns = try objects(.columns, FieldNames(.name, .type, .path)) {
-            (each) throws(Problem) in
-            .init(
-                name: try each.required(.name), type: try each.word(.type),
-                path: try each.bytes(.path))
+            (each) throws(Problem) in try each.column()
         }
         let conditionNames = FieldNames(.column, .operation, .value, .values)
         for list in [FieldName.conditions, .whereAny] {
@@ -225,6 +222,16 @@ extension Fields {
         throw mistake(
             .invalidArgument, list,
             "Has at most \(Limits.constantsPerQuery) constants; this one has \(count). \(advice)")
+    }
+
+    /// Reads a column of a query or of an index.
+    func column() throws(Problem) -> QueryText.Column {
+        let (name, type, written) = (try required(.name), try word(.type), try bytes(.path))
+        do throws(ColumnPath.Mistake) {
+            return .init(name: name, type: type, path: try ColumnPath.path(of: name, written))
+        } catch {
+            throw mistake(.invalidArgument, .path, error.detail)
+        }
     }
 
     /// - Parameter column: the field with the name of its column.

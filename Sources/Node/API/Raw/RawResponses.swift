@@ -80,7 +80,6 @@ func itemResponse(
             json.beginObject()
             writeMembers(of: outcome, item, encoding: answer.encoding, to: &json)
             json.write(stamp)
-            if answer.hasStoredForm { json.member("hint", Request.formHint) }
             json.endObject()
         }
         response.entityTag = fingerprint

@@ -66,12 +66,12 @@ extension Router {
         let key = try Self.pathKey(tail)
         switch request.method {
         case .put:
+            try request.refuseForm()
             let put = RawPut(
                 key: key, value: try Self.valueBody(request), timeToLive: try fields.timeToLive(),
                 condition: preconditions.writeCondition(),
                 returnPrevious: try fields.flag(.returnPrevious) ?? false)
             var raw = Self.single(put)
-            raw.answer.hasStoredForm = request.isForm
             raw.answer.alteredTags = preconditions.ifMatch?.alteredTags ?? []
             return raw
         case .delete:

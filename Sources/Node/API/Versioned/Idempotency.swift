@@ -67,7 +67,7 @@ extension Request {
         for field in headers.fields where field.name == .ifMatch || field.name == .ifNoneMatch {
             text += Bytes("\n\(field.name.rawValue):".utf8) + field.value
         }
-        // The Content-Type decides what the same array means.
+        // Frozen: the recorded outcomes of patches have the kind in their fingerprints.
         if method == .patch, case .patch(let write)? = transaction.then.first {
             text += "\npatch:\(write.patch.kind.rawValue)".utf8
         }

@@ -34,14 +34,7 @@ extension Request {
                 .invalidArgument, at: "body",
                 "Must be an object with the members to change, or an array of steps.")
         }
-        let patch = try Patch(kind, text, in: "")
-        guard named != nil || patch.shape != .singleStep else {
-            throw .mistake(
-                .invalidArgument, at: "body",
-                "Is one step of a JSON Patch. Put [ ] around it. To set members with these names, "
-                    + "send it as application/merge-patch+json.")
-        }
-        return patch
+        return try Patch(kind, text, in: "")
     }
 }
 
@@ -54,6 +47,13 @@ extension Fields {
         var write = PatchWrite(key, patch)
         write.creates = try flag(.create) ?? false
         write.timeToLive = try timeToLive()
+        guard write.timeToLive == nil || write.creates else {
+            throw mistake(
+                .invalidArgument, .timeToLive,
+                "Applies only to a key that the patch creates, so it needs create. A patch keeps "
+                    + "the expiry of its value; to change that, add the operation touch in /v1/txn."
+            )
+        }
         write.returnsEntry = try flag(.returnEntry) ?? false
         write.returnsPrevious = try flag(.returnPrevious) ?? false
         return .patch(write)
@@ -96,43 +96,9 @@ extension Patch {
     ) throws(Problem) {
         do {
             try self.init(kind, text)
+            try checkIntent()
         } catch {
             throw Problem(error, in: pointer())
-        }
-        let mistake: String
-        switch shape {
-        case .ordinary, .singleStep, .flawedStep, .replacement: return
-        case .steps:
-            mistake =
-                "Is a list of steps, which a merge would store in place of the value. Send it as "
-                + "the operation patch, or as application/json-patch+json."
-        case .quoted:
-            mistake =
-                "Is a patch inside a string, which a merge would store in place of the value. "
-                + "Send the JSON itself, without quotes around it."
-        }
-        throw .mistake(.invalidArgument, at: pointer().isEmpty ? "body" : pointer(), mistake)
-    }
-}
-
-extension Transaction.Operation {
-    /// What a patch does against the likely wish of its client; nil for any other operation.
-    var hint: String? {
-        guard case .patch(let write) = self else { return nil }
-        switch write.patch.shape {
-        case .replacement, .steps, .quoted:
-            return "A merge patch that is no object replaces the whole value. Send an object to "
-                + "change members."
-        case .singleStep, .flawedStep:
-            return "The merge patch has the form of a step, and sets members with its names. Send "
-                + "steps in [ ], as a JSON Patch."
-        case .ordinary where write.patch.namesDashMember:
-            return "A path that ends with /- names a member \"-\" in append, increment, min and "
-                + "max. To add an element, give append the path of the array itself, such as /tags."
-        case .ordinary:
-            guard write.timeToLive != nil, !write.creates else { return nil }
-            return "ttl_seconds has no effect without create. A patch keeps the expiry of its "
-                + "value, and touch changes it."
         }
     }
 }

@@ -15,6 +15,8 @@ package enum VersionedAnswer: Hashable, Sendable {
     /// The Location is this text, followed by the digits of the new key.
     case inserted(locationBase: [UInt8])
     case written(isCreation: Bool)
+    /// The DELETE of a key that ends with `/`, whose comparison is not the client's.
+    case slashDeleted
     indirect case page(ScanCursor)
     indirect case lines(ScanCursor)
     /// The head of a stream, whose body `ScanStream` writes.
@@ -84,7 +86,9 @@ private func respond(
     if case .stateLock(let step) = answer {
         return step.response(to: outcome, isPretty: request.answer.isPretty, requestID: requestID)
     }
-    if let mismatch = outcome.mismatch, answer != .transaction {
+    if case .slashDeleted = answer {
+        if let problem = outcome.folderProblem { return Response(problem, requestID: requestID) }
+    } else if let mismatch = outcome.mismatch, answer != .transaction {
         return Response(
             .preconditionFailed(mismatch, altered: request.answer.alteredVersions),
             requestID: requestID)

@@ -66,9 +66,7 @@ extension Router {
                 returnPrevious: try fields.flag(.returnPrevious) ?? false)
             return Self.write(put, preconditions.comparisons(of: key))
         case .delete:
-            let delete = Transaction.Operation.delete(
-                key, returnPrevious: try fields.flag(.returnPrevious) ?? false)
-            return Self.write(delete, preconditions.comparisons(of: key))
+            return try Self.delete(key, fields, preconditions.comparisons(of: key))
         case .patch:
             let patch = try fields.write(request.patch(), to: key)
             return Self.write(patch, preconditions.comparisons(of: key))
@@ -82,7 +80,7 @@ extension Router {
         }
     }
 
-    private static func write(
+    static func write(
         _ operation: Transaction.Operation, _ comparisons: [Transaction.Comparison]
     ) -> CommandRequest {
         let isPut = operation.traits.label == .put
@@ -98,9 +96,7 @@ extension Router {
             return try alone(.put, request, preconditions)
         case .delete:
             let key = try fields.key()
-            let delete = Transaction.Operation.delete(
-                key, returnPrevious: try fields.flag(.returnPrevious) ?? false)
-            return Self.write(delete, try Self.comparisons(of: key, fields, preconditions))
+            return try Self.delete(key, fields, Self.comparisons(of: key, fields, preconditions))
         case .get, .head, .post, .options, .patch, .other:
             guard preconditions.isEmpty else {
                 let name: HeaderName = preconditions.ifMatch == nil ? .ifNoneMatch : .ifMatch

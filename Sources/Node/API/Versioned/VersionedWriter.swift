@@ -114,7 +114,6 @@ struct VersionedWriter {
         case .touched(let expiry): write(expiry, to: &json)
         case .patched(let result):
             if let key = operation.key { write(result, of: key, to: &json) }
-            if let hint = operation.hint { json.member("hint", hint) }
         case .inserted(let key):
             json.twin("key", "key_base64", key.bytes, alwaysBase64: answer.forcesBase64)
         case .written(nil), .deleted(nil), .missing, .page, .expired, .queried, .unlocked: break

@@ -3,6 +3,7 @@
 /// Names and values are bytes, because `String` takes two spellings of é for equal, and they may
 /// be two users.
 package import Base
+internal import JSONBytes
 
 /// A JSON value, reduced to what rules compare.
 package enum JWTClaim: Hashable, Sendable {
@@ -93,19 +94,7 @@ package struct JWTClaims: Hashable, Sendable {
 
     /// The steps to a claim; nil for a pointer with an invalid escape (RFC 6901 §3).
     package static func path(of name: Bytes) -> [Bytes]? {
-        guard name.first == UInt8(ascii: "/") else { return [name] }
-        var path: [Bytes] = []
-        var rest = name[...]
-        while let byte = rest.popFirst() {
-            switch byte {
-            case UInt8(ascii: "/"): path.append([])
-            case UInt8(ascii: "~"):
-                guard let digit = rest.popFirst(), "01".utf8.contains(digit) else { return nil }
-                path[path.count - 1].append(digit == UInt8(ascii: "0") ? byte : UInt8(ascii: "/"))
-            default: path[path.count - 1].append(byte)
-            }
-        }
-        return path
+        name.first == UInt8(ascii: "/") ? PointerParts.read(name) : [name]
     }
 
     /// An estimate of the memory, for the bound of a cache.

@@ -25,6 +25,8 @@ struct RowReader {
         fileprivate let usesWholeValue: Bool
         fileprivate let usesJSON: Bool
         fileprivate let isInvalidNull: Bool
+        /// The column that reads a value that is no object; nil if such a value is a mismatch.
+        var valueColumn: Int?
 
         init(_ query: CheckedQuery) {
             slots = query.columns.map { Slot(type: $0.type, source: $0.source) }
@@ -44,6 +46,9 @@ struct RowReader {
             usesWholeValue = query.usesWholeValue
             usesJSON = usesWholeValue || used.contains { query.columns[$0].type == .json }
             isInvalidNull = query.text.isInvalidNull
+            if let place = query.valueColumn, isInvalidNull || used.allSatisfy({ $0 == place }) {
+                valueColumn = place
+            }
         }
     }
 
@@ -57,6 +62,7 @@ struct RowReader {
     private let usesWholeValue: Bool
     private let usesJSON: Bool
     private let isInvalidNull: Bool
+    private let valueColumn: Int?
     private let scratch = Scratch()
 
     private var row = 0
@@ -74,7 +80,7 @@ struct RowReader {
         (slots, members, usedMembers) = (layout.slots, layout.members, layout.usedMembers)
         (paths, trimmedPaths) = (layout.paths, layout.trimmedPaths)
         (usesWholeValue, isInvalidNull) = (layout.usesWholeValue, layout.isInvalidNull)
-        usesJSON = layout.usesJSON
+        (usesJSON, valueColumn) = (layout.usesJSON, layout.valueColumn)
         needsMembers = !layout.usedMembers.isEmpty || layout.usesWholeValue
     }
 
@@ -96,8 +102,23 @@ struct RowReader {
             if usesWholeValue { noteWholeValue() }
             return
         }
-        guard isInvalidNull else { throw .mismatch(Key(Bytes(key)), column: nil, shown: []) }
+        // This forgets the members that came before a syntax error.
         row += 1
+        guard noteLoneValue() || isInvalidNull else {
+            throw .mismatch(Key(Bytes(key)), column: nil, shown: [])
+        }
+    }
+
+    /// A number, a string or a list has no members, so `_value` is that value in any type.
+    @inline(never)
+    private mutating func noteLoneValue() -> Bool {
+        guard let valueColumn, JSONScanner.isValue(value, allowsSpace: true),
+            let start = value.firstIndex(where: { !JSONScanner.isSpace($0) })
+        else { return false }
+        let end = JSONScanner.token(at: start, of: value).end
+        slots[valueColumn].token = .init(start: start, end: end, hasEscapes: true)
+        slots[valueColumn].row = row
+        return true
     }
 
     /// Returns false unless the scanner finds one object.

@@ -268,8 +268,8 @@ private struct RequestDraw {
         case "merge", "patch":
             let step: SimFields = ["op": "increment", "path": "/n", "value": 1]
             let patch: SimJSON = operation == "merge" ? .object(["n": 7]) : .objects([step])
-            let options = maybe(["create": true]) + maybe(["return_entry": true])
-            return key() + ["value_json": patch] + options + maybe(timeToLive())
+            let creation: SimFields = ["create": true] + maybe(timeToLive())
+            return key() + ["value_json": patch] + maybe(creation) + maybe(["return_entry": true])
         // The keys expire, so that their number stays bounded.
         case "insert": return text("prefix", ["n/1/", "n/3/"]) + ["value_json": 1] + timeToLive()
         case "cas":
