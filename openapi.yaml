@@ -24,7 +24,8 @@ info:
     Some clients and proxies change keys in a path that contain `//`, `+`, spaces, or the segments
     `.` and `..`. A JSON body or `key_base64` in the URL-safe alphabet is safe for every key.
 
-    Unknown parameters and fields are refused. Every error response is `application/problem+json`
+    Unknown parameters and fields are refused, and so is `If-Match` or `If-None-Match` with a change
+    that takes no condition. Every error response is `application/problem+json`
     with a `code` for programs; GET its `type` for an explanation. A path in this document responds
     with 405 to a method that it does not support, and lists the others in `Allow`. Any other path
     responds with 404, except those of the page for browsers, `/ui/`.

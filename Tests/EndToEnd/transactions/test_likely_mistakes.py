@@ -59,3 +59,10 @@ def test_a_form_is_never_stored(cluster, space):
     refusal = cluster[0].send("PUT", f"{space}/kv/photo", "--b\r\n\r\n1\r\n--b--", form)
     assert "-T FILE" in problem(refusal, 415, "unsupported_media_type")["detail"]
     assert cluster[0].send("GET", target(f"{space}/entry", key="photo")).status == 404
+
+
+@pytest.mark.parametrize("name", ["If-Match", "If-None-Match"])
+def test_a_change_never_ignores_its_condition(cluster, name):
+    quota = {"space": "kv", "prefix": "shop/", "bytes": 1}
+    problem(cluster[0].send("PUT", "/v1/quotas/shop", quota, {name: "*"}), 400, "invalid_argument")
+    assert ok(cluster[0].send("GET", "/v1/quotas", None, {name: "*"})).json()["quotas"] == []

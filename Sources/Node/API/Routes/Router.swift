@@ -76,9 +76,19 @@ package struct Router: Sendable {
             try refuseCodings(request)
             return conditions
         case .tokens: _ = try mustBeNew(request)
-        case .watch, .backup, .service, .failpoints, .page: break
+        case .watch, .backup, .service, .failpoints, .page:
+            if !request.method.isSafe { try refuseConditions(of: request, on: route) }
         }
         return Preconditions()
+    }
+
+    /// A condition that was ignored would let a request replace what its client wanted to keep.
+    private static func refuseConditions(of request: Request, on route: Route) throws(Problem) {
+        for name in [HeaderName.ifMatch, .ifNoneMatch] where request.headers[name] != nil {
+            throw .mistake(
+                .invalidArgument, at: name.rawValue,
+                "\(route.template) takes no conditions. Nothing was changed. Leave it out.")
+        }
     }
 
     private static let repeatable = Fields.furtherKeys.union(FieldNames(.conditions, .whereAny))
