@@ -100,6 +100,15 @@ package struct LayeredSettings: Hashable, Sendable {
         }
     }
 
+    /// A command that removes a setting from where it was stated.
+    package func removal(of name: SettingName) -> String {
+        switch stated[name]?.origin ?? .default {
+        case .environment: "unset \(name.variable)"
+        case .file(let path, let line): "sed -i '\(line)s/^/# /' \(shellQuoted(path))"
+        case .flag, .default: command(changing: name, to: [])
+        }
+    }
+
     /// A command or line that adds the settings that `given` requires.
     func completion(of given: SettingName, with missing: [SettingName]) -> String {
         switch stated[given]?.origin ?? .default {

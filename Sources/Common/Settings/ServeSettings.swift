@@ -22,6 +22,8 @@ package struct ServeSettings: Hashable, Sendable {
     package let dataDirectory: String
     /// The file with the master keys; nil: the store is plain.
     package let encryptionKeyFile: String?
+    /// Whether a store without a key may join a cluster whose stores are all encrypted.
+    package let isPlain: Bool
     /// At least one.
     package let listen: [ListenAddress]
     /// Event loops. Nil: as many as suit the cores and the memory of the machine.
@@ -32,19 +34,21 @@ package struct ServeSettings: Hashable, Sendable {
     package let regionBytes: Int?
     /// The disk space that the store may use; nil: its whole file system.
     package let capacityBytes: Int?
-    /// The copies of each region, if this node creates a cluster; nil: the default.
+    /// The copies of each region in the cluster that this node creates or joins; nil: any number.
     package let replicas: Int?
     /// Where the store is, such as its zone.
     package let labels: [String: String]
     package let tls: TLSFiles?
     package let insecure: Bool
+    /// Whether the node may listen beyond loopback although its cluster has no tokens.
+    package let isOpen: Bool
     /// Lower case, without port.
     package let allowedHosts: [String]
     /// Origins as browsers write them: lower case, without a default port.
     package let allowedOrigins: [String]
     /// URLs of nodes of the cluster that a new node joins; empty: it starts a new cluster.
     package let join: [String]
-    /// The file with the secret of an admin, for the requests to the nodes of `join`.
+    /// The file with the secret of an admin, for a new cluster or for the nodes of `join`.
     package let tokenFile: String?
     /// The URL under which other nodes reach this one; nil: the first address of `listen`.
     package let advertise: String?
@@ -77,6 +81,7 @@ package struct ServeSettings: Hashable, Sendable {
         let reader = ValueReader(layers: layers)
         dataDirectory = try reader.text(.dataDir) ?? ""
         encryptionKeyFile = try reader.text(.encryptionKeyFile)
+        isPlain = try reader.isPlain()
         listen = try reader.listenAddresses()
         cores = try reader.count(.cores, atMost: Self.coresMax, example: "2")
         cacheBytes = try reader.bytes(.cacheSize, atLeast: Self.cacheBytesMin)
@@ -86,6 +91,7 @@ package struct ServeSettings: Hashable, Sendable {
         labels = try reader.labels()
         tls = try reader.tlsFiles()
         insecure = try reader.boolean(.insecure)
+        isOpen = try reader.boolean(.open)
         join = try reader.urls(.join)
         tokenFile = try reader.text(.tokenFile)
         advertise = try reader.urls(.advertise).first
@@ -213,6 +219,12 @@ struct ValueReader {
         }
     }
 
+    func isPlain() throws(SettingsError) -> Bool {
+        guard try boolean(.plain) else { return false }
+        guard layers.stated[.encryptionKeyFile] != nil else { return true }
+        throw ineffective(.plain, "beside \(SettingName.encryptionKeyFile.flag)")
+    }
+
     func failpoints() throws(SettingsError) -> [FailpointSetting] {
         guard let text = layers.stated[.failpoints]?.texts.last else { return [] }
         do throws(FailpointMistake) {
@@ -292,6 +304,12 @@ struct ValueReader {
             name, value: value, origin: layers.stated[name]?.origin ?? .default,
             expected: expected,
             advice: layers.correction(of: name, from: value, to: example))
+    }
+
+    func ineffective(_ name: SettingName, _ circumstance: String) -> SettingsError {
+        .ineffective(
+            name, origin: layers.stated[name]?.origin ?? .default, circumstance: circumstance,
+            advice: layers.removal(of: name))
     }
 
     private func incomplete(

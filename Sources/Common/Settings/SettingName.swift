@@ -6,6 +6,7 @@
 package enum SettingName: String, CaseIterable, Hashable, Sendable {
     case dataDir = "data_dir"
     case encryptionKeyFile = "encryption_key_file"
+    case plain
     case listen
     case cores
     case cacheSize = "cache_size"
@@ -17,6 +18,7 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
     case tlsKey = "tls_key"
     case peerCA = "peer_ca"
     case insecure
+    case open
     case allowHost = "allow_host"
     case allowOrigin = "allow_origin"
     case join
@@ -65,7 +67,7 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
         case .slowRequest, .otlpEndpoint, .otlpHeaderFile, .otlpCA, .traceRatio: .text
         case .cores, .replicas: .integer
         case .cacheSize, .regionSize, .capacity: .size
-        case .insecure, .enableFailpoints: .boolean
+        case .plain, .insecure, .open, .enableFailpoints: .boolean
         case .logFormat: .choice(LogFormat.allCases.map(\.rawValue))
         case .logLevel: .choice(LogThreshold.allCases.map(\.rawValue))
         }
@@ -76,7 +78,7 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
         switch self {
         case .dataDir: "martlet-data"
         case .listen: "127.0.0.1:7171"
-        case .insecure, .enableFailpoints: "false"
+        case .plain, .insecure, .open, .enableFailpoints: "false"
         case .encryptionKeyFile: nil
         case .logLevel: LogThreshold.info.rawValue
         case .slowRequest: "300ms"
@@ -105,6 +107,7 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
         case .peerCA, .otlpCA: "ca.crt"
         case .otlpHeaderFile: "otlp.headers"
         case .encryptionKeyFile: "store.key"
+        case .tokenFile: "admin.token"
         default: "node.crt"
         }
     }
@@ -126,14 +129,16 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
                 + "certificate has a wildcard"
         case .allowOrigin: "no web page of another origin"
         case .join: "a new data directory starts a new cluster"
-        case .tokenFile: "the node can join only a cluster without tokens"
+        case .tokenFile:
+            "a new cluster beyond loopback writes admin.token, and a new node can join only a "
+                + "cluster without tokens"
         case .advertise: "the first address of listen, if it is no wildcard"
         case .logFormat: "text on a terminal, json otherwise"
         case .otlpEndpoint: "no traces"
         case .otlpCA: "the authorities of the system"
         case .slowRequest, .traceRatio: ""
         case .failpoints, .label, .otlpHeaderFile: "none"
-        case .dataDir, .listen, .insecure, .logLevel, .enableFailpoints: ""
+        case .dataDir, .plain, .listen, .insecure, .open, .logLevel, .enableFailpoints: ""
         }
     }
 }

@@ -4,6 +4,10 @@ package enum SettingsError: Error, Hashable, Sendable {
     case unreadable(path: String, reason: String)
     case syntax(path: String, line: Int, String)
     case unknownKey(String, path: String, line: Int, nearest: String?)
+    /// A `MARTLET_` variable that no part of Martlet reads, which is probably a misspelt one.
+    case unknownVariable(fact: String, advice: String)
+    /// `circumstance` completes "… has no effect".
+    case ineffective(SettingName, origin: SettingOrigin, circumstance: String, advice: String)
     /// `expected` completes "… must be".
     case invalid(
         SettingName, value: String, origin: SettingOrigin, expected: String, advice: String)
@@ -16,6 +20,8 @@ package enum SettingsError: Error, Hashable, Sendable {
         case .unreadable: "configuration_unreadable"
         case .syntax: "configuration_syntax"
         case .unknownKey: "configuration_unknown_key"
+        case .unknownVariable: "unknown_variable"
+        case .ineffective: "option_ignored"
         case .invalid: "configuration_invalid"
         case .incompleteTLS: "configuration_incomplete"
         }
@@ -24,7 +30,9 @@ package enum SettingsError: Error, Hashable, Sendable {
     /// `usage` for a mistake in a flag, `configuration` for one in the file or environment.
     package var exitStatus: ExitStatus {
         switch self {
-        case .invalid(_, _, .flag, _, _), .incompleteTLS(_, _, .flag, _): .usage
+        case .invalid(_, _, .flag, _, _), .incompleteTLS(_, _, .flag, _),
+            .ineffective(_, .flag, _, _):
+            .usage
         default: .configuration
         }
     }
@@ -36,6 +44,9 @@ package enum SettingsError: Error, Hashable, Sendable {
         case .unknownKey(let key, let path, let line, let nearest):
             "\(path), line \(line): unknown key \(key)"
                 + (nearest.map { ". Did you mean \($0)?" } ?? "")
+        case .unknownVariable(let fact, _): fact
+        case .ineffective(let name, let origin, let circumstance, _):
+            "\(origin.naming(name)) has no effect \(circumstance)"
         case .invalid(let name, let value, let origin, let expected, _):
             "\(origin.naming(name)) is \"\(value)\", and must be \(expected)"
         case .incompleteTLS(let given, let missing, let origin, _):
@@ -52,6 +63,7 @@ package enum SettingsError: Error, Hashable, Sendable {
         case .unknownKey(let key, let path, let line, let nearest?):
             "sed -i '\(line)s/\(key)/\(nearest)/' \(shellQuoted(path))"
         case .unknownKey: "martlet config show --origin   # lists every key"
+        case .unknownVariable(_, let advice), .ineffective(_, _, _, let advice): advice
         case .invalid(_, _, _, _, let advice), .incompleteTLS(_, _, _, let advice): advice
         }
     }

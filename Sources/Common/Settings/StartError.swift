@@ -7,6 +7,8 @@ package enum StartError: Error, Hashable, Sendable {
     case settings(SettingsError)
     /// An address that other machines can reach, without TLS.
     case openWithoutTLS(ListenAddress, command: String)
+    /// A start that would leave data or a secret without the protection that it should have.
+    case unprotected(code: String, fact: String, advice: String)
     /// A certificate or key that cannot be used, with the message of the TLS layer.
     case certificateUnreadable(fact: String, advice: String)
     /// The collector of traces, or its credentials, cannot be used.
@@ -63,7 +65,7 @@ package enum StartError: Error, Hashable, Sendable {
         case .dataOlderFormat: "data_older_format"
         case .dataCorrupt: "data_corrupt"
         case .dataRecovering: "data_recovering"
-        case .encryption(let code, _, _): code
+        case .encryption(let code, _, _), .unprotected(let code, _, _): code
         case .dataUnwritable: "data_unwritable"
         case .diskFull: "disk_full"
         case .noInodes: "no_inodes"
@@ -79,7 +81,7 @@ package enum StartError: Error, Hashable, Sendable {
     package var exitStatus: ExitStatus {
         switch self {
         case .settings(let error): error.exitStatus
-        case .tracesInvalid: .configuration
+        case .tracesInvalid, .unprotected: .configuration
         case .openWithoutTLS, .tooFewDescriptors, .dataNewerFormat, .dataNewerFeature,
             .dataOlderFormat, .dataRecovering, .encryption:
             .configuration
@@ -100,7 +102,7 @@ package enum StartError: Error, Hashable, Sendable {
         case .openWithoutTLS(let address, _):
             "--listen \(address) would offer all data to the network without TLS"
         case .certificateUnreadable(let fact, _), .encryption(_, let fact, _): fact
-        case .tracesInvalid(let fact, _): fact
+        case .tracesInvalid(let fact, _), .unprotected(_, let fact, _): fact
         case .portInUse(let address, let holder?, _):
             "cannot listen on \(address), it is held by \(holder)"
         case .portInUse(let address, nil, _):
@@ -144,7 +146,7 @@ package enum StartError: Error, Hashable, Sendable {
         switch self {
         case .settings(let error): error.advice
         case .certificateUnreadable(_, let advice), .dataCorrupt(_, _, let advice): advice
-        case .encryption(_, _, let advice): advice
+        case .encryption(_, _, let advice), .unprotected(_, _, let advice): advice
         case .tooFewDescriptors(_, _, let advice): advice
         case .tracesInvalid(_, let advice): advice
         case .openWithoutTLS(_, let command), .portInUse(_, _, let command),

@@ -17,11 +17,17 @@ extension ValueReader {
             throw invalid(.traceRatio, ratio, "0, or a number from 0.000001 to 1", example: "0.01")
         }
         let (headerFile, authorities) = (try text(.otlpHeaderFile), try text(.otlpCA))
-        return layers.stated[.otlpEndpoint]?.texts.last.map {
-            TraceSettings(
-                endpoint: $0, headerFile: headerFile, authorities: authorities,
-                partsPerMillion: Int((share * 1_000_000).rounded()))
+        guard let endpoint = layers.stated[.otlpEndpoint]?.texts.last else {
+            let given: KeyValuePairs<SettingName, Bool> = [
+                .otlpHeaderFile: headerFile != nil, .otlpCA: authorities != nil,
+                .traceRatio: share > 0,
+            ]
+            guard let name = given.first(where: \.value)?.key else { return nil }
+            throw ineffective(name, "without \(SettingName.otlpEndpoint.flag)")
         }
+        return TraceSettings(
+            endpoint: endpoint, headerFile: headerFile, authorities: authorities,
+            partsPerMillion: Int((share * 1_000_000).rounded()))
     }
 
     func slowMilliseconds() throws(SettingsError) -> UInt64 {

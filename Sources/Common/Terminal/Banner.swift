@@ -17,6 +17,8 @@ package struct Banner: Sendable {
     package var readyAfter: Duration
     /// One sentence that says which clients can reach the node.
     package var exposure: String
+    /// The file with the secret that the examples send, quoted for a shell.
+    package var tokenFile: String?
 
     package init(
         program: String, cluster: String, data: String, dataState: String, memoryBound: String,
@@ -35,7 +37,8 @@ package struct Banner: Sendable {
 
     package var lines: [String] {
         let url = urls.first ?? ""
-        let curl = certificate.map { "curl --cacert \($0)" } ?? "curl"
+        let token = tokenFile.map { " -u \":$(cat \($0))\"" } ?? ""
+        let curl = (certificate.map { "curl --cacert \($0)" } ?? "curl") + token
         let shown = urls.prefix(3).joined(separator: "  ") + (urls.count > 3 ? "  …" : "")
         let examples = [
             ("\(curl) -X PUT \(url)/v1/kv/hello -d world", "store"),

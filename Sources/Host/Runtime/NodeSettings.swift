@@ -59,6 +59,8 @@ package struct NodeSettings: Sendable {
     package var encryptionKeyFile: String?
     /// The voters of a region. It counts only if this start founds a cluster.
     package var replicas = NodeSettings.defaultReplicas
+    /// It counts only if this start founds a cluster; nil founds one without tokens.
+    package var firstToken: FirstToken?
     package var log = LogControl(level: .info, slowMilliseconds: 300)
     package var history = EventHistory()
     /// nil turns traces off.

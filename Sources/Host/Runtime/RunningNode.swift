@@ -68,7 +68,7 @@ package final class RunningNode: Sendable {
                 "the node ignores the nice value of its process; allow the system call setpriority",
                 metadata: ["event": "priority_refused"])
         }
-        let (store, recovered) = try Store.open(directory, options, replicas: settings.replicas)
+        let (store, recovered) = try Store.open(directory, options, founding: settings)
         let beginning = try StoreBeginning(
             recovered, in: directory, of: store, settings)
         try Self.refuseUnprovable(beginning, settings.tls)
@@ -88,8 +88,7 @@ package final class RunningNode: Sendable {
             parts.cores, parts.group, failpoints: failpoints, logger: logger,
             failed: { failed(.listener($0)) })
         do {
-            for core in parts.cores { try await core.start() }
-            for core in parts.cores { try await core.serving.futureResult.get() }
+            try await Self.start(parts.cores, settings)
             var addresses: [SocketAddress] = []
             for place in settings.listen {
                 addresses.append(try await listeners.open(host: place.host, port: place.port))
@@ -115,6 +114,13 @@ package final class RunningNode: Sendable {
             }
             throw error
         }
+    }
+
+    /// Returns when the cores can answer requests.
+    private static func start(_ cores: [Core], _ settings: NodeSettings) async throws {
+        for core in cores { try await core.start() }
+        for core in cores { try await core.serving.futureResult.get() }
+        if settings.firstToken != nil { try await FirstToken.awaitConfirmation(on: cores) }
     }
 
     /// Refuses to start a store of a larger cluster that has TLS but no authorities, because it

@@ -272,12 +272,12 @@ import Testing
         }
     }
 
-    @Test(arguments: ["validate", "show"]) func anUnknownVariableIsAWarning(verb: String) throws {
+    @Test(arguments: ["validate", "show"]) func anUnknownVariableIsRefused(verb: String) throws {
         let outcome = try Program("config", verb).with("MARTLET_LISTN", "x").run()
-        #expect(outcome.status == 0)
+        #expect(outcome.status == 78)
         #expect(
-            outcome.messages == "warning[unknown_variable]: unknown variable MARTLET_LISTN is "
-                + "ignored. Did you mean MARTLET_LISTEN?\n"
+            outcome.messages == "error[unknown_variable]: unknown variable MARTLET_LISTN. "
+                + "Did you mean MARTLET_LISTEN?\n"
                 + "     try: export MARTLET_LISTEN=\"$MARTLET_LISTN\"; unset MARTLET_LISTN\n")
     }
 }

@@ -34,7 +34,7 @@ def test_the_hook_does_not_keep_a_pod_that_has_failed_a_probe(probe):
 
 def test_a_node_is_restarted_until_it_has_its_address(tmp_path):
     (hosts := tmp_path / "hosts").touch()
-    node = Node(tmp_path / "node", *SMALL, "--listen", "192.0.2.2:7171", "--insecure")
+    node = Node(tmp_path / "node", *SMALL, "--listen", "192.0.2.2:7171", "--insecure", "--open")
     with own_network(hosts), contextlib.closing(node):
         node.launch()
         final = ["0", *unit("martlet.service")["RestartPreventExitStatus"].split()]

@@ -85,15 +85,10 @@ def test_the_key_file_may_be_a_pipe(frozen):
     assert "the log and the data open" in text
 
 
-def test_a_key_file_that_all_users_may_open_gets_a_warning(frozen, old):
-    for mode, state in (0o600, "ok"), (0o440, "ok"), (0o602, "warning"), (0o644, "warning"):
-        old[1].chmod(mode)
-        checks = json.loads(run("doctor", frozen.data, *old, "--json").stdout)["checks"]
-        (check,) = [check for check in checks if check["check"] == "key"]
-        assert check["state"] == state and key_id(OLD) in check["fact"]
-    restart(frozen, old)
-    log = frozen.log.read_text()
-    assert "encryption_key_exposed" in log and f"chmod o= {old[1]}" in log
+def test_doctor_names_the_key(frozen, old):
+    checks = json.loads(run("doctor", frozen.data, *old, "--json").stdout)["checks"]
+    (check,) = [check for check in checks if check["check"] == "key"]
+    assert check["state"] == "ok" and key_id(OLD) in check["fact"]
 
 
 def test_a_rotation_rewrites_no_table_and_includes_the_copies(frozen, old, new, both, tmp_path):

@@ -48,7 +48,7 @@ class PoweredGuest(Guest):
         """The command line of a node, with the address to which QEMU forwards its port."""
         address = f"127.0.0.1:{node.port}"
         words = [f"0.0.0.0:{node.port}" if word == address else word for word in node.command()]
-        return join("martlet", *words[1:], "--insecure", "--advertise", node.url)
+        return join("martlet", *words[1:], "--insecure", "--open", "--advertise", node.url)
 
     def start(self, *nodes):
         """Returns when the nodes are ready. Their logs go to the console."""

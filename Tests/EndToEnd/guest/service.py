@@ -39,9 +39,9 @@ def show(guest, name, unit="martlet"):
     return guest.run(f"systemctl show --value --property {name} {unit}").strip()
 
 
-def put(guest, key, value, api=API):
+def put(guest, key, value):
     """Repeats the request while a new node has no leader."""
-    guest.until(f"curl -sS --fail-with-body -X PUT -d {value} {api}/kv/{key}")
+    guest.until(f"curl -sS --fail-with-body -X PUT -d {value} {API}/kv/{key}")
 
 
 def get(guest, key):

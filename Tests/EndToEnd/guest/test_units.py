@@ -51,8 +51,10 @@ def test_the_node_waits_for_a_late_address(guest):
     restarts = "$(systemctl show --value --property NRestarts martlet)"
     guest.until(f"test {restarts} -gt {DEFAULT_START_LIMIT}")
     guest.run("ip address add 10.0.0.2/32 dev lo")
-    put(guest, "a", "1", "http://10.0.0.2:7171/v1")
     guest.until("systemctl is-active martlet")
+    command = "martlet kv put a 1 --url http://10.0.0.2:7171"
+    guest.run(command, status=77)
+    guest.run(f"{command} --token-file /var/lib/martlet/admin.token")
 
 
 def test_a_reload_loads_a_new_certificate_without_procps(guest):
@@ -74,16 +76,24 @@ def test_a_reload_loads_a_new_certificate_without_procps(guest):
 
 
 def test_the_journal_knows_the_warnings_of_the_node(guest):
-    guest.run("(umask 022; openssl rand -hex 32 >/etc/martlet/store.key)")
-    configure(guest, 'encryption_key_file = "/etc/martlet/store.key"')
+    configure(guest, "enable_failpoints = true")
     guest.run("systemctl start martlet")
     put(guest, "a", "1")
     guest.run("systemctl stop martlet")
     everything, warnings = journal(guest), journal(guest, "--unit martlet --priority warning")
-    assert "encryption_key_exposed" in warnings
+    assert '"event":"failpoints"' in warnings
     assert '"event":"ready"' in everything and '"event":"ready"' not in warnings
     assert "Failed to set thread priority" not in everything
     assert show(guest, "Result") == "success"
+
+
+def test_a_key_that_every_user_can_read_is_refused_in_the_sandbox(guest):
+    guest.run("(umask 022; openssl rand -hex 32 >/etc/martlet/store.key)")
+    configure(guest, 'encryption_key_file = "/etc/martlet/store.key"')
+    guest.run("systemctl start martlet", status=1)
+    assert "secret_exposed" in journal(guest, "--unit martlet --priority err")
+    guest.run("chmod o= /etc/martlet/store.key; chown martlet /etc/martlet/store.key")
+    guest.run("systemctl restart martlet")
 
 
 def test_a_directory_outside_the_sandbox_gets_advice_that_works(guest):

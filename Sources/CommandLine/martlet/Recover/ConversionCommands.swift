@@ -61,7 +61,9 @@ struct ConversionOptions: ParsableArguments {
                     .usage)
             }
             guard let master else { throw try missingKey(command) }
+            if encrypts { try refuseOpenSecrets() }
             try becomeOwner()
+            DataDirectory.keepNewFilesPrivate()
             let conversion = try StoreConversion(
                 path: dataDir, encrypts: encrypts, master: master, now: .current)
             try run(conversion)
@@ -97,6 +99,21 @@ struct ConversionOptions: ParsableArguments {
             done += Int(byteCount)
             line.show("\(ByteSize(bytes: done)) of \(total)")
         }
+    }
+
+    /// Refuses the files with which a reader of the disk would get at the data all the same.
+    private func refuseOpenSecrets() throws(CommandFailure) {
+        do throws(StartError) {
+            if let path = key.path { try SecretAccess.refuseExposed(path) }
+        } catch {
+            throw CommandFailure(error, format: .text)
+        }
+        let token = "\(dataDir)/\(DataDirectory.adminTokenName)"
+        guard resolvedPath(token) != nil else { return }
+        throw Self.failure(
+            "secret_exposed", "\(token) has the secret of an admin, and would stay readable",
+            "mv \(shellQuoted(token)) DIR   # on another disk; then repeat this command",
+            .configuration)
     }
 
     private func becomeOwner() throws {

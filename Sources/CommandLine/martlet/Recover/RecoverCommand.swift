@@ -75,6 +75,7 @@ struct RecoverCommand: ParsableCommand {
     func run() throws {
         // `open` gives up root, and the owner of the store may have no access to these files.
         let descriptions = try plan.map(readDescription)
+        DataDirectory.keepNewFilesPrivate()
         let directory = try open()
         do {
             if describe {

@@ -42,6 +42,12 @@ struct Announcement {
         return "localhost"
     }
 
+    /// The file with the secret that the cluster's first start has drawn, while it is there.
+    private var adminTokenFile: String? {
+        let path = checks.adminTokenPath
+        return started.node.needsTokens && access(path, F_OK) == 0 ? path : nil
+    }
+
     private var exposure: String {
         let isOpen = addresses.contains { !$0.isLoopback }
         let need = started.node.needsTokens ? "requests need a token" : "no password is needed"
@@ -59,13 +65,17 @@ struct Announcement {
             started.bytesFound.map { "found, \(ByteSize(bytes: Int(clamping: $0)))" }
             ?? "new (created now)"
         let id = identity.cluster
-        return Banner(
+        var banner = Banner(
             program: "Martlet \(Build.version) (Swift \(Build.swift), \(Build.platform))",
             cluster: "\"\(identity.clusterName)\" \(id.prefix(4))…\(id.suffix(2))",
             data: started.directory, dataState: state,
             memoryBound: ByteSize(bytes: started.node.storeMemoryBound).description, urls: urls,
             certificate: settings.tls.map { shellQuoted($0.certificate) }, readyAfter: took,
             exposure: exposure)
+        if started.node.needsTokens {
+            banner.tokenFile = (adminTokenFile ?? settings.tokenFile).map(shellQuoted)
+        }
+        return banner
     }
 
     var record: LogRecord {
@@ -82,8 +92,10 @@ struct Announcement {
                 "data_bytes": .number(Int(clamping: started.bytesFound ?? 0)),
                 "memory_bound_bytes": .number(started.node.storeMemoryBound),
                 "tls": .boolean(settings.tls != nil), "version": .text(Build.version),
+                "tokens": .boolean(started.node.needsTokens),
                 "pid": .number(Int(getpid())), "took_ms": .number(Int(took.wholeMilliseconds)),
             ])
+        if let adminTokenFile { record.fields["admin_token_file"] = .text(adminTokenFile) }
         if let names = started.certificate?.names {
             record.fields["certificate_names"] = .text(names.joined(separator: ","))
         }

@@ -65,6 +65,7 @@ extension TraceSettings {
                 fact: "--otlp-header-file \(path): \(reason)",
                 advice: "write one field per line into it, as in Authorization: Bearer SECRET")
         }
+        try SecretAccess.refuseExposed(path)
         let file = readFile(path, limit: headerFileBytesMax).mapError { invalid($0.reason) }
         let lines = String(decoding: try file.get(), as: UTF8.self)
             .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)

@@ -32,12 +32,9 @@ struct ConfigShowCommand: ParsableCommand {
 
     func run() throws {
         let layers = try settingsOrFailure(serve).layers
-        let warnings = try layers.ignored + RepeatedOptions.warnings(for: Self.self)
-        for warning in warnings { report(warning, format: .text) }
         if output.isDocument {
             var object = JSONObject()
             object.add("settings", SettingName.allCases.map { layers.object(of: $0) })
-            object.add("warnings", warnings.map(\.fact))
             return try output.emitDocument(Bytes("\(object.text.hidingSecrets)\n".utf8))
         }
         var table = origin ? TextTable("setting", "value", "origin") : TextTable("setting", "value")
@@ -70,8 +67,6 @@ struct ConfigValidateCommand: ParsableCommand {
 
     func run() throws {
         let (layers, settings) = try settingsOrFailure(serve)
-        let warnings = try layers.ignored + RepeatedOptions.warnings(for: Self.self)
-        for warning in warnings { report(warning, format: .text) }
         // This is the only start check that does not depend on the machine.
         if case .failed(let error) = StartChecks(layers: layers, settings: settings)
             .verdict(on: .exposure)
@@ -83,7 +78,6 @@ struct ConfigValidateCommand: ParsableCommand {
             var object = JSONObject()
             object.add("valid", true)
             object.add("stated", stated)
-            object.add("warnings", warnings.map(\.fact))
             printLine(object.text.hidingSecrets)
         } else {
             printLine("valid: \(stated) of \(SettingName.allCases.count) settings stated")

@@ -25,26 +25,26 @@ struct DoctorCommand: ParsableCommand {
 
     func run() throws {
         var findings: [Checkup] = []
-        let repeated = try RepeatedOptions.warnings(for: Self.self)
         do throws(SettingsError) {
             let layers = try serve.layers()
             let settings = try ServeSettings(layers)
             let stated = layers.stated.values.filter { $0.origin != .default }.count
             let count = SettingName.allCases.count
             findings.append(Checkup("settings", .fine("\(stated) of \(count) stated, all valid")))
-            for warning in layers.ignored + repeated {
-                findings.append(Checkup("settings", .warning(warning)))
-            }
             let checks = StartChecks(layers: layers, settings: settings)
             for subject in StartChecks.Subject.allCases {
                 findings.append(Checkup(subject.rawValue, checks.verdict(on: subject)))
             }
             if let verdict = checks.keyFile() { findings.append(Checkup("key", verdict)) }
             if let traces = settings.traces { findings.append(Checkup("traces", traces.verdict)) }
-            if let last = findings.last(where: { $0.subject == "data" }), !last.isFailure,
-                let verdict = checks.store()
-            {
-                findings.append(Checkup("store", verdict))
+            if let last = findings.last(where: { $0.subject == "data" }), !last.isFailure {
+                let verdicts = [
+                    ("tokens", checks.tokens()), ("replicas", checks.replicas()),
+                    ("store", checks.store()),
+                ]
+                for case (let subject, let verdict?) in verdicts {
+                    findings.append(Checkup(subject, verdict))
+                }
             }
         } catch {
             findings.append(Checkup("settings", .failed(.settings(error))))
@@ -67,26 +67,20 @@ extension StartChecks {
     /// Opens the store read-only; returns nil if there is none. `martlet serve` does not need this
     /// check, because it opens the store anyway.
     fileprivate func store() -> Assessment? {
-        let path = settings.dataDirectory
-        do {
-            guard resolvedPath(path) != nil,
-                let directory = try DataDirectory(lookingAt: path, masterKeys: masterKeys())
-            else { return nil }
-            if let reason = try directory.readRemoval() {
-                let advice = emptyRestart(leaving: "removed").command
-                return .warning(Diagnosis(.warning, "store_removed", reason, advice: advice))
+        do throws(StartError) {
+            return try lookAtStore { directory -> Assessment in
+                if let reason = try directory.readRemoval() {
+                    let advice = emptyRestart(leaving: "removed").command
+                    return .warning(Diagnosis(.warning, "store_removed", reason, advice: advice))
+                }
+                guard let store = try StoppedStore(lookingAt: directory) else {
+                    return .fine("the next start completes the installation of a snapshot")
+                }
+                let regions = store.regionCount > 1 ? ", with \(store.regionCount) regions" : ""
+                return .fine("the log and the data open" + regions)
             }
-            guard let store = try StoppedStore(lookingAt: directory) else {
-                return .fine("the next start completes the installation of a snapshot")
-            }
-            let regions = store.regionCount > 1 ? ", with \(store.regionCount) regions" : ""
-            return .fine("the log and the data open" + regions)
-        } catch let error as StorageError {
-            return .failed(startError(error))
-        } catch let error as DataDirectoryError {
-            return .failed(startError(error))
         } catch {
-            return .failed(startError(StorageError.failed("\(error)")))
+            return .failed(error)
         }
     }
 }

@@ -1,10 +1,8 @@
 /// How a joining node proves itself to its cluster: by its certificate, and by an admin's token.
-internal import API
 internal import Base
 internal import CommandSupport
 internal import HTTP
 internal import Settings
-internal import TokenRules
 
 extension JoinRequest {
     /// Refuses TLS settings with which no join can succeed.
@@ -51,17 +49,10 @@ extension JoinRequest {
     /// The value of `Authorization`; nil without `--token-file`.
     func authorization() throws(StartError) -> String? {
         guard let path = settings.tokenFile else { return nil }
-        let reason: String
-        switch readFile(path, limit: Limits.jwtBytes + Limits.secretBytes) {
-        case .failure(let error): reason = "the token file \(path) cannot be read: \(error.reason)"
-        case .success(let bytes):
-            let words = bytes.split { $0 <= 0x20 }
-            if words.count == 1, words[0].allSatisfy({ $0 < 0x7F }) {
-                return "Bearer " + String(decoding: words[0], as: UTF8.self)
-            }
-            reason = "the token file \(path) should have one line with the secret"
+        let secret = try checks.readSecret(in: path) {
+            .joinFailed(url: settings.join[0], reason: $0, command: tokenAdvice)
         }
-        throw .joinFailed(url: settings.join[0], reason: reason, command: tokenAdvice)
+        return "Bearer " + secret
     }
 
     var tokenAdvice: String {

@@ -52,14 +52,15 @@ struct JoinRequest {
     /// Returns nil without `--join`.
     func run(isStopWanted: () -> Bool) async throws(StartError) -> Joined? {
         guard !settings.join.isEmpty else { return nil }
-        if case .store(let identity)? = try found() {
+        if let identity = try checks.storedIdentity() {
             return Joined(identity: nil, peers: try await others(of: identity))
         }
         try refuseMixed()
         try refuseItself()
         var options = try clientOptions()
+        if let path = settings.tokenFile { try SecretAccess.refuseExposed(path) }
         options.authorization = try authorization()
-        let body = try question()
+        let address = try advertised()
         let began = ContinuousClock.now
         var failure = Failure(
             url: settings.join[0], reason: "no node was asked",
@@ -71,11 +72,12 @@ struct JoinRequest {
             var mayHelpToWait = false
             while let url = open.popLast() {
                 guard asked.insert(url).inserted else { continue }
-                switch await ask(url, body, options) {
+                switch await ask(url, as: address, options) {
                 case .joined(let joined): return joined
                 case .leads(let leaders):
                     open += leaders
                     mayHelpToWait = true
+                case .declined(let error): throw error
                 case .refused(let why): failure = why
                 case .blocked(let why):
                     failure = why
@@ -113,7 +115,7 @@ struct JoinRequest {
             isDenied: failure.isDenied)
     }
 
-    private struct Failure: Hashable {
+    struct Failure: Hashable {
         var url: String
         var reason: String
         var command: String
@@ -126,9 +128,9 @@ struct JoinRequest {
         "curl -ik \(url)/livez   # is a node there?"
     }
 
-    private func question() throws(StartError) -> Bytes {
+    private func question(_ address: String) throws(StartError) -> Bytes {
         var body = JSONObject()
-        body.add("address", try advertised())
+        body.add("address", address)
         var generator = SystemRandomNumberGenerator()
         do throws(DataDirectoryError) {
             let path = settings.dataDirectory
@@ -221,16 +223,6 @@ struct JoinRequest {
         }
     }
 
-    /// Returns nil if the directory does not exist.
-    private func found() throws(StartError) -> DataDirectory.Finding? {
-        guard resolvedPath(settings.dataDirectory) != nil else { return nil }
-        do throws(DataDirectoryError) {
-            return try DataDirectory.inspect(settings.dataDirectory)
-        } catch {
-            throw checks.startError(error)
-        }
-    }
-
     private func advertised() throws(StartError) -> String {
         if let advertise = settings.advertise { return advertise }
         let address = settings.listen[0]
@@ -244,7 +236,7 @@ struct JoinRequest {
         return "\(settings.tls == nil ? "http" : "https")://\(address)"
     }
 
-    private enum Answer {
+    enum Answer {
         case joined(Joined)
         /// The addresses of possible leaders.
         case leads([String])
@@ -253,10 +245,12 @@ struct JoinRequest {
         case blocked(Failure)
         /// A retry cannot succeed.
         case refused(Failure)
+        /// This node cannot join with its settings.
+        case declined(StartError)
     }
 
     private func ask(
-        _ url: String, _ body: Bytes, _ options: ClientOptions
+        _ url: String, as address: String, _ options: ClientOptions
     ) async -> Answer {
         do {
             let client = HTTPClient(try origin(url), options: options)
@@ -272,6 +266,9 @@ struct JoinRequest {
                         command: "martlet stores \(checks.reaching(url))"))
             }
             guard leader.id == stores.own else { return .leads([leader.address]) }
+            if let objection = try await objection(to: client, at: url) { return objection }
+            let body: Bytes
+            do throws(StartError) { body = try question(address) } catch { return .declined(error) }
             try await pass(.joinAsk, url)
             let answer = try await client.send(
                 ClientRequest(
@@ -301,7 +298,7 @@ struct JoinRequest {
         if await failpoints.reachedAside(point) != nil { throw .closed(address: url) }
     }
 
-    private func refusal(
+    func refusal(
         _ response: ClientResponse, of url: String, learners: [ClusterView.Store] = []
     ) -> Answer {
         let problem = ServerProblem(response)

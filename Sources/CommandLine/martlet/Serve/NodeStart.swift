@@ -40,14 +40,17 @@ struct NodeStart {
 
     func run() async throws(StartError) -> Started {
         var warnings: [Diagnosis] = []
-        for subject in StartChecks.Subject.allCases {
-            switch checks.verdict(on: subject) {
-            case .fine: break
+        func note(_ verdict: StartChecks.Assessment?) throws(StartError) {
+            switch verdict {
+            case .fine, nil: break
             case .warning(let diagnosis): warnings.append(diagnosis)
             case .failed(let error): throw error
             }
         }
-        if case .warning(let diagnosis)? = checks.keyFile() { warnings.append(diagnosis) }
+        for subject in StartChecks.Subject.allCases { try note(checks.verdict(on: subject)) }
+        try note(checks.keyFile())
+        try note(checks.replicas())
+        let firstToken = try checks.firstToken()
         let collector = try settings.traces?.makeCollector()
         // Warnings are printed only after all checks have passed, so that an error stands alone.
         if shouldWarn {
@@ -55,12 +58,13 @@ struct NodeStart {
         }
         let log = makeLog()
         var nodeSettings = nodeSettings(log)
-        nodeSettings.collector = collector
+        (nodeSettings.collector, nodeSettings.firstToken) = (collector, firstToken)
         nodeSettings.files = Build.files
         let logger = makeLogger(log, for: &nodeSettings)
         let certificate = try checks.certificateIdentity()
         let failpoints = makeFailpoints(logger)
         becomeOwner()
+        DataDirectory.keepNewFilesPrivate()
         let request = JoinRequest(settings, checks, failpoints, logger)
         let joined = try await request.run(isStopWanted: isStopWanted)
         let (directory, bytesFound) = try openDirectory(failpoints, joined)
@@ -70,12 +74,10 @@ struct NodeStart {
         nodeSettings.labels = settings.labels
         nodeSettings.capacityBytes = settings.capacityBytes.map { UInt64($0) }
         nodeSettings.replicas = settings.replicas ?? NodeSettings.defaultReplicas
-        if shouldWarn, joined != nil || bytesFound != nil { warnOfIgnoredReplicas() }
         do {
             let node = try await RunningNode.start(
                 nodeSettings, directory: directory, failpoints: failpoints, logger: logger,
                 failed: failed)
-            if shouldWarn, !node.needsTokens { warnOfOpenAccess() }
             return Started(
                 node: node, certificate: certificate, logger: logger,
                 directory: resolvedPath(settings.dataDirectory) ?? settings.dataDirectory,
@@ -185,26 +187,6 @@ struct NodeStart {
         } catch {
             throw checks.startError(error)
         }
-    }
-
-    private func warnOfOpenAccess() {
-        guard let open = settings.listen.first(where: { !$0.isLoopback }) else { return }
-        report(
-            Diagnosis(
-                .warning, "no_tokens",
-                "every client that reaches \(open) may read and delete all data, because this "
-                    + "cluster has no tokens",
-                advice: "martlet token create root --role admin > root.token"), format: format)
-    }
-
-    private func warnOfIgnoredReplicas() {
-        guard let replicas = settings.replicas else { return }
-        report(
-            Diagnosis(
-                .warning, "replicas_ignored",
-                "--replicas is ignored, because this start does not create a cluster",
-                advice: "martlet settings   # shows the cluster's value; --replicas \(replicas) "
-                    + "changes it"), format: format)
     }
 
     private func nodeSettings(_ log: StandardErrorLog) -> NodeSettings {

@@ -36,9 +36,9 @@ struct PlaygroundCommand: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "The port of the first node. The others use the next free ports.",
+            "The port of the first node. The others use the next free ports. [7171]",
             valueName: "n"))
-    var port: UInt16 = 7171
+    var port: UInt16?
 
     @Flag(
         inversion: .prefixedNo,
@@ -48,11 +48,13 @@ struct PlaygroundCommand: AsyncParsableCommand {
     /// A script that starts a playground expects an empty cluster, and kept data is the user's own.
     private var hasExamples: Bool { examples ?? (dataDir == nil && isatty(STDERR_FILENO) == 1) }
 
+    private var firstPort: UInt16 { port ?? 7171 }
+
     func validate() throws {
         guard 1...PlaygroundCluster.nodesMax ~= nodes else {
             throw ValidationError("--nodes is from 1 to \(PlaygroundCluster.nodesMax).")
         }
-        guard 1...65_000 ~= port else { throw ValidationError("--port is from 1 to 65000.") }
+        guard 1...65_000 ~= firstPort else { throw ValidationError("--port is from 1 to 65000.") }
         if dataDir == "" { throw ValidationError("--data-dir names no folder.") }
         if examples == true, dataDir != nil {
             throw ValidationError("--examples would change the kept data. Leave out --data-dir.")
@@ -60,17 +62,15 @@ struct PlaygroundCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let key = SettingName.encryptionKeyFile.variable
-        warnOfIgnored(
-            [key: dataDir != nil && environmentVariables()[key] != nil],
-            "on a playground, whose data is not encrypted", advice: "martlet serve")
+        let variables = try nodeVariables()
         let began = ContinuousClock.now
         let signals = StopSignals()
         if let dataDir { try PlaygroundCluster.checkMayBegin(nodes, in: dataDir) }
         let home = try dataDir ?? Self.makeTemporaryFolder()
-        var cluster = PlaygroundCluster(home: home, count: nodes, failed: signals.failed)
+        var cluster = PlaygroundCluster(
+            home: home, count: nodes, variables: variables, failed: signals.failed)
         do {
-            try await cluster.start(from: port, isStopWanted: signals.isStopWanted)
+            try await cluster.start(from: firstPort, isStopWanted: signals.isStopWanted)
         } catch {
             // The start error determines the exit status. A failed cleanup is only printed.
             do {
@@ -102,6 +102,24 @@ struct PlaygroundCommand: AsyncParsableCommand {
         }
         try removeIfTemporary(home)
         writeStopped()
+    }
+
+    /// The variables that apply to every node. Those that contradict a playground are refused.
+    private func nodeVariables() throws(CommandFailure) -> [String: String] {
+        var variables: [String: String]
+        do throws(SettingsError) { variables = try nodeEnvironment() } catch {
+            throw CommandFailure(.settings(error), format: .text)
+        }
+        var fixed: [SettingName] = [.tlsCert, .tlsKey, .peerCA, .join, .advertise]
+        if dataDir == nil { fixed.append(.dataDir) }
+        if port == nil { fixed.append(.listen) }
+        let given = fixed.map(\.variable).filter { variables[$0] != nil }
+        try refuseIgnored(
+            given, "on a playground",
+            advice: "unset \(given.joined(separator: " "))   # or run martlet serve")
+        // This one is for the client commands.
+        variables[SettingName.tokenFile.variable] = nil
+        return variables
     }
 
     private func writeStopped() {
@@ -164,6 +182,7 @@ struct PlaygroundCommand: AsyncParsableCommand {
 struct PlaygroundCluster {
     private let home: String
     private let count: Int
+    private let variables: [String: String]
     private let failed: @Sendable (NodeFailure) -> Void
     private var started: [NodeStart.Started] = []
     private(set) var urls: [String] = []
@@ -176,12 +195,19 @@ struct PlaygroundCluster {
     /// The interval and the time limit for polling until all nodes are voters.
     private static let pause = Duration.milliseconds(20)
     private static let startTimeout = Duration.seconds(30)
-    /// The cache of each node is small, because the nodes share a machine with other programs.
-    private static let cacheSize = "64MiB"
+    /// The nodes are small and quiet, because they share a machine and a terminal.
+    private static let defaults = [
+        SettingName.cores.variable: "1", SettingName.cacheSize.variable: "64MiB",
+        SettingName.logLevel.variable: "error",
+    ]
 
-    init(home: String, count: Int, failed: @escaping @Sendable (NodeFailure) -> Void) {
+    init(
+        home: String, count: Int, variables: [String: String],
+        failed: @escaping @Sendable (NodeFailure) -> Void
+    ) {
         self.home = home
         self.count = count
+        self.variables = Self.defaults.merging(variables) { $1 }
         self.failed = failed
     }
 
@@ -251,16 +277,14 @@ struct PlaygroundCluster {
     private func place(
         _ index: Int, from port: inout UInt16, joining first: String?
     ) throws(CommandFailure) -> (LayeredSettings, ServeSettings) {
-        let failpoints = environmentVariables().filter { $0.key == SettingName.failpoints.variable }
         do throws(SettingsError) {
             while true {
                 let layers = try LayeredSettings(
                     flags: [
                         .dataDir: ["\(home)/n\(index + 1)"], .listen: ["127.0.0.1:\(port)"],
-                        .cores: ["1"], .cacheSize: [Self.cacheSize], .logLevel: ["error"],
                         .join: first.map { [$0] } ?? [],
                     ],
-                    environment: failpoints, file: nil)
+                    environment: variables, file: nil)
                 let settings = try ServeSettings(layers)
                 let checks = StartChecks(layers: layers, settings: settings)
                 let isLast = port == .max

@@ -36,8 +36,6 @@ struct ServeCommand: AsyncParsableCommand {
             options, format: isPerson ? .text : .json)
         let format = settings.logFormat ?? (isPerson ? .text : .json)
         if format == .json { CrashReport.prepare(.json, build: Build.sentence) }
-        let repeated = try RepeatedOptions.warnings(for: Self.self)
-        for warning in layers.ignored + repeated { report(warning, format: format) }
         let signals = StopSignals()
         let start = NodeStart(
             settings: settings, checks: StartChecks(layers: layers, settings: settings),

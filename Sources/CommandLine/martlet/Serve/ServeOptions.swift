@@ -20,6 +20,9 @@ struct ServeOptions: ParsableArguments {
                 + "per line. [no encryption]", valueName: "file"), completion: .file())
     var encryptionKeyFile: String?
 
+    @Flag(help: "Join without a key, although all stores of the cluster are encrypted.")
+    var plain = false
+
     @Option(
         parsing: .singleValue,
         help: ArgumentHelp(
@@ -89,6 +92,9 @@ struct ServeOptions: ParsableArguments {
     @Flag(help: "Allow other machines to reach the node without TLS.")
     var insecure = false
 
+    @Flag(help: "Allow other machines to read and write all data while the cluster has no tokens.")
+    var open = false
+
     @Option(
         parsing: .singleValue,
         help: ArgumentHelp(
@@ -115,7 +121,9 @@ struct ServeOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "A file with an admin's token, which --join needs if the cluster has tokens.",
+            "A file with the secret of an admin. A new cluster gets it as its first token, and "
+                + "--join shows it to a cluster with tokens. [beyond loopback, a new cluster "
+                + "writes one to admin.token in its data directory]",
             valueName: "file"), completion: .file())
     var tokenFile: String?
 
@@ -183,6 +191,7 @@ struct ServeOptions: ParsableArguments {
             switch name {
             case .dataDir: flags[name] = dataDir.map { [$0] }
             case .encryptionKeyFile: flags[name] = encryptionKeyFile.map { [$0] }
+            case .plain: flags[name] = plain ? ["true"] : nil
             case .listen: flags[name] = listen.isEmpty ? nil : listen
             case .cores: flags[name] = cores.map { [$0] }
             case .cacheSize: flags[name] = cacheSize.map { [$0] }
@@ -194,6 +203,7 @@ struct ServeOptions: ParsableArguments {
             case .tlsKey: flags[name] = tlsKey.map { [$0] }
             case .peerCA: flags[name] = peerCA.map { [$0] }
             case .insecure: flags[name] = insecure ? ["true"] : nil
+            case .open: flags[name] = open ? ["true"] : nil
             case .allowHost: flags[name] = allowHost.isEmpty ? nil : allowHost
             case .allowOrigin: flags[name] = allowOrigin.isEmpty ? nil : allowOrigin
             case .join: flags[name] = join.isEmpty ? nil : join
@@ -231,7 +241,7 @@ struct FileOption: ParsableArguments {
     }
 
     func layers(under flags: [SettingName: [String]]) throws(SettingsError) -> LayeredSettings {
-        let environment = environmentVariables()
+        let environment = try nodeEnvironment()
         var file: SettingsFile?
         if let path = config ?? environment["MARTLET_CONFIG"] {
             file = try SettingsFile(path: path, text: try settingsText(path))
@@ -239,6 +249,14 @@ struct FileOption: ParsableArguments {
         return try LayeredSettings(
             flags: flags, configFlag: config, environment: environment, file: file)
     }
+}
+
+/// The variables of this process. A node refuses unknown ones, because it would run for months
+/// without the setting that was meant, such as its key.
+func nodeEnvironment() throws(SettingsError) -> [String: String] {
+    let environment = environmentVariables()
+    guard let unknown = UnknownNames.warnings(about: environment).first else { return environment }
+    throw .unknownVariable(fact: unknown.fact, advice: unknown.advice ?? "")
 }
 
 private func settingsText(_ path: String) throws(SettingsError) -> String {

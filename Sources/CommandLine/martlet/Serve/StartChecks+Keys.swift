@@ -1,7 +1,6 @@
 /// The master keys of a node that starts.
 internal import BackupFiles
 internal import Base
-internal import Glibc
 internal import Sealing
 internal import Settings
 internal import Subcommands
@@ -26,21 +25,14 @@ extension StartChecks {
         }.get()
     }
 
-    /// Returns nil unless the check of the data has read a key file. The file's group may have
-    /// access, because systemd and Kubernetes pass secrets in that way.
+    /// Returns nil unless the check of the data has read a key file.
     func keyFile() -> Assessment? {
         guard let path = settings.encryptionKeyFile,
             case .success(let keys?)? = knownKeys.outcome.withLock({ $0 })
         else { return nil }
-        let fact = "\(describeKeyFile(path)) begins with the key \(keys.current.id.hex)"
-        var status = stat()
-        guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG,
-            status.st_mode & (S_IROTH | S_IWOTH) != 0
-        else { return .fine(fact) }
-        return .warning(
-            Diagnosis(
-                .warning, "encryption_key_exposed",
-                "\(fact), and its mode gives access to every user",
-                advice: "chmod o= \(shellQuoted(path))   # the node's user still has to read it"))
+        do throws(StartError) { try SecretAccess.refuseExposed(path) } catch {
+            return .failed(error)
+        }
+        return .fine("\(describeKeyFile(path)) begins with the key \(keys.current.id.hex)")
     }
 }

@@ -69,6 +69,7 @@ struct StartChecks {
         let names = identity.names.joined(separator: ", ")
         let end = String(decoding: identity.notAfter.rfc3339.prefix(10), as: UTF8.self)
         let fact = "\(tls.certificate) is for \(names.isEmpty ? "no name" : names), until \(end)"
+        try SecretAccess.refuseExposed(tls.key)
         try refuseUnreachable(tls, names)
         guard identity.notAfter > WallTime.current.adding(seconds: StartChecks.renewalSeconds)
         else {

@@ -2,7 +2,8 @@
 ///
 /// TOKENS is the store's copy of the table. PEER_SECRET has one line, which `martlet token recover`
 /// reads. A store that joins gets it before its identity, so it never starts without knowing that
-/// its cluster has tokens.
+/// its cluster has tokens. admin.token has the secret that the first start of a cluster has drawn.
+/// It is for the operator, and no start reads it.
 package import Base
 package import Replication
 package import Sealing
@@ -11,6 +12,7 @@ package import Storage
 extension DataDirectory {
     package static let tokensName = "TOKENS"
     package static let peerSecretName = "PEER_SECRET"
+    package static let adminTokenName = "admin.token"
 
     /// Returns nil until the store has had a copy.
     package func readTokens() throws(StorageError) -> Bytes? {
@@ -41,6 +43,22 @@ extension DataDirectory {
                 Self.tokensName, in: path, with: table + Self.checksum(of: table), keys: keys?.ring)
         }
         for feature in featuresOfTokens.subtracting(features) { try drop(feature) }
+    }
+
+    package func writeAdminToken(secret: String) throws(StorageError) {
+        try naming { () throws(SystemFailure) in
+            try SystemFiles.replace(
+                Self.adminTokenName, in: path, with: Bytes((secret + "\n").utf8))
+        }
+    }
+
+    /// Removes what an interrupted first start has written about tokens.
+    package func discardTokens() throws(StorageError) {
+        try naming { () throws(SystemFailure) in
+            for name in [Self.tokensName, Self.peerSecretName, Self.adminTokenName] {
+                try SystemFiles.removeFolder(path + "/" + name)
+            }
+        }
     }
 
     package var featuresOfTokens: Set<StoredFeature> {

@@ -7,7 +7,7 @@
 ///     STORES    the last known addresses of the other stores
 ///     FOUNDED, CLUSTER  the settings of a new cluster, and the store's copy of the cluster state:
 ///               see DataDirectory+Placement
-///     TOKENS, PEER_SECRET  the store's copy of the tokens: see DataDirectory+Tokens
+///     TOKENS, PEER_SECRET, admin.token  the tokens: see DataDirectory+Tokens
 ///     JOINING   the nonce of a store that joins: see DataDirectory+Joining
 ///     log/      the Raft logs: a RocksDB whose write-ahead log is synced
 ///     db/       the data: a RocksDB without a write-ahead log
@@ -111,6 +111,7 @@ package final class DataDirectory: Sendable {
             try Self.write(identity, path)
             current = Mutex(identity)
         }
+        try Self.makePrivate(path)
         // Repeated at every start, because a crash may have followed the write of the identity.
         try Self.endJoining(path)
     }

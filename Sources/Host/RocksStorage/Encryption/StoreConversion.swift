@@ -87,6 +87,7 @@ package struct StoreConversion {
 
     /// - Parameter advance: gets the size of each file that is done.
     package func run(advance: (UInt64) -> Void) throws {
+        try DataDirectory.makePrivate(path)
         if let goal {
             let earlier = (keys?.all ?? []).filter { $0 != goal.current }
             let ring = KeyRing(goal.current, earlier: earlier)

@@ -37,6 +37,8 @@ final class AccessHost: BodyScreen, @unchecked Sendable {
         logger.logLevel = .notice
     }
 
+    var isCopyConfirmed: Bool { copy?.confirmedAt != nil }
+
     func execute(_ effect: AccessEffect) {
         switch effect {
         case .audit(let exchange, let note):
@@ -45,10 +47,9 @@ final class AccessHost: BodyScreen, @unchecked Sendable {
             if note.route == .restore, note.isAdmitted { write(note, status: Self.begun) }
         case .screen(let new): copy = new
         case .draw(let ticket):
-            let (secret, peers) = (Secrets.draw(), Secrets.draw(prefix: "mlp_"))
+            let secret = Secrets.draw()
             let event = GatewayEvent.secretsDrawn(
-                ticket, secret: secret, Secrets.digest(of: Bytes(secret.utf8)),
-                PeerSecret(text: peers, digest: Secrets.digest(of: Bytes(peers.utf8))))
+                ticket, secret: secret, Secrets.digest(of: Bytes(secret.utf8)), PeerSecret.draw())
             services.post(core, [.gateway(event)])
         case .verify(let digest, let text, let table, let withdrawn):
             jwts.verify(text, digest, by: table, withdrawn)

@@ -59,16 +59,19 @@ final class KeptTokens: Sendable {
     static func read(
         in directory: DataDirectory, data: any EngineView
     ) throws(StorageError) -> TokenTable? {
-        if let bytes = try directory.readTokens() {
-            do throws(DecodeError) {
-                return TokenTable(whole: try TokenTable.Changes(reading: WireReader(bytes)))
-            } catch {
-                throw .corrupt("the file \(directory.path)/\(DataDirectory.tokensName): \(error)")
-            }
-        }
+        if let table = try readFile(in: directory) { return table }
         if let table = try TokenTable.stored(in: data) { return table }
         guard let text = try directory.readPeerSecret() else { return nil }
-        let secret = PeerSecret(text: text, digest: Secrets.digest(of: Bytes(text.utf8)))
-        return TokenTable(TokenTable.Head(revision: 0, peerSecret: secret, isEnforced: true))
+        return TokenTable(
+            TokenTable.Head(revision: 0, peerSecret: PeerSecret(text: text), isEnforced: true))
+    }
+
+    static func readFile(in directory: DataDirectory) throws(StorageError) -> TokenTable? {
+        guard let bytes = try directory.readTokens() else { return nil }
+        do throws(DecodeError) {
+            return TokenTable(whole: try TokenTable.Changes(reading: WireReader(bytes)))
+        } catch {
+            throw .corrupt("the file \(directory.path)/\(DataDirectory.tokensName): \(error)")
+        }
     }
 }

@@ -13,6 +13,7 @@ internal import Node
 internal import Placement
 internal import RocksStorage
 internal import Sealing
+internal import Settings
 internal import Storage
 
 /// `@unchecked Sendable`: all variables are used only on the event loop of `peers`.
@@ -63,7 +64,9 @@ final class RestartCheck: @unchecked Sendable {
         let host = isAlone ? nil : peers.ownAddress.flatMap { try? Origin.parse($0).origin.host }
         thread.submit { [self] state in
             guard state == .active else { return }
-            let found = problemOfCertificates(as: host) ?? problemOfDirectory() ?? problemOfKey()
+            let found =
+                problemOfCertificates(as: host) ?? problemOfDirectory() ?? problemOfKey()
+                ?? problemOfModes()
             peers.later { [self] _ in
                 note(found)
                 for done in callers { done() }
@@ -110,6 +113,14 @@ final class RestartCheck: @unchecked Sendable {
             return nil
         } catch {
             return RestartProblem("\(error.reason); \(DirectoryPresence.rescue)")
+        }
+    }
+
+    private func problemOfModes() -> RestartProblem? {
+        let exposed = [keyFile, tls?.paths.key].compactMap(\.self).first(
+            where: SecretAccess.isExposed)
+        return exposed.map {
+            RestartProblem("every user has access to its key in \($0); run chmod o= on that file")
         }
     }
 

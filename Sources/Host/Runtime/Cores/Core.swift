@@ -37,7 +37,7 @@ final class Core: Serving, @unchecked Sendable {
     var units: Units
     let services: Services
     let parser: TransactionParser
-    private let accessHost: AccessHost
+    let accessHost: AccessHost
     let inbox = CoreInbox()
     private let untaken = UntakenResults()
     let polls = LoopPolls()

@@ -8,6 +8,7 @@ package import RegionPlanning
 package import Replication
 package import RocksStorage
 package import Storage
+internal import TokenRules
 
 package struct StoppedStore {
     package let directory: DataDirectory
@@ -41,6 +42,20 @@ package struct StoppedStore {
         RunningNode.options(
             cacheBytes, diskBytes: try directory.space().capacity,
             failpoints: FailpointRegistry())
+    }
+
+    /// Whether a node would demand tokens from its start on. Only reads.
+    package static func needsTokens(_ directory: DataDirectory) throws(StorageError) -> Bool {
+        // The databases of a large store take long to open, and the file usually decides.
+        if let table = try KeptTokens.readFile(in: directory) { return table.head.isEnforced }
+        let engine = try directory.lookAtStore(options(directory)).engine
+        return try KeptTokens.read(in: directory, data: engine.view())?.head.isEnforced == true
+    }
+
+    /// The copies of each region as region 1 has stored them here. Only reads.
+    package static func storedReplicas(_ directory: DataDirectory) throws(StorageError) -> Int? {
+        let engine = try directory.lookAtStore(options(directory)).engine
+        return try ClusterState.stored(in: engine.view())?.settings.replicas
     }
 
     /// A small cache, because each block is read once.

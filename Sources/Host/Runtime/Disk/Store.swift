@@ -20,16 +20,20 @@ struct Store: Sendable {
 
     /// Opens the store. The recovered replicas are returned separately, because they contain
     /// every entry that has to be applied again.
-    /// - Parameter replicas: the voters of a region, if this start founds a cluster.
+    /// - Parameter settings: they count only if this start founds a cluster.
     static func open(
-        _ directory: DataDirectory, _ options: RocksOptions, replicas: Int? = nil
+        _ directory: DataDirectory, _ options: RocksOptions, founding settings: NodeSettings? = nil
     ) throws(StorageError) -> (Store, RecoveredStore) {
         let (log, engine) = try directory.openStore(options) { log throws(StorageError) in
             let store = StoreID(UInt32(clamping: directory.identity.store))
             // The first store creates the group, and only in a new directory: a second region 1
             // would be a second source of timestamps. Other stores wait until they are added.
             let isFounder = store == StoreID(1)
-            if isFounder, let replicas { try directory.writeFounding(replicas: replicas) }
+            if isFounder, let settings {
+                try directory.discardTokens()
+                try directory.writeFounding(replicas: settings.replicas)
+                try settings.firstToken?.write(to: directory, at: Clocks.wall())
+            }
             try RecoveredReplica.begin(
                 .first, log, replica: ReplicaID(on: store),
                 membership: isFounder ? Membership(voters: [ReplicaID(on: store)]) : Membership())

@@ -33,8 +33,6 @@ import Testing
         try nodes.command("settings --balance false", at: 4)
         let settings = try nodes.command("settings", at: 2)
         #expect(settings.contains("replicas\t3\n") && settings.contains("balance\tfalse\n"))
-        #expect(nodes.programs[1]?.messages.contains("replicas_ignored") == false)
-        #expect(nodes.programs[4]?.messages.contains("replicas_ignored") == true)
         #expect(try await nodes.put("a", "1", at: 4) == 200)
         try await nodes.split(at: "m")
         try nodes.command("moves --wait", at: 4)

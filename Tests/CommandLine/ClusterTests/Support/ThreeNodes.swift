@@ -115,7 +115,7 @@ final class ThreeNodes {
             "--cores", "\(coreCount)", "--cache-size", "16MiB",
         ]
         arguments += flags ?? authority?.flags("n\(node)", believing: "trust.crt") ?? []
-        if network != nil { arguments += ["--insecure"] }
+        if network != nil { arguments += ["--insecure", "--open"] }
         if let other { arguments += ["--join", url(other)] }
         if !failpoints.isEmpty { arguments += ["--failpoints", failpoints] }
         let crash = passes > 0 ? "\(passes)*off->panic" : "panic"
