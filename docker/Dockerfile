@@ -47,13 +47,31 @@ EXPOSE 7171
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=3s --start-period=60s \
     CMD ["/usr/bin/martlet", "healthcheck"]
-# Arguments that begin with an option are added to `serve`, and all others are a whole command. The
-# node listens on all addresses of the container. Unless it has a certificate or a settings file,
-# it does so without TLS, and also answers to the name martlet. These defaults are not in ENV, where
-# they would override the settings file of a whole command.
+# No arguments, or arguments that begin with an option, are added to `serve`. All others are a whole
+# command. Unless an option, a variable or a settings file says otherwise, the node keeps its data in
+# /data and listens on all addresses of the container, so a new cluster gets an admin token. Without
+# a certificate or a settings file, it has no TLS, and also answers to the name martlet. These
+# defaults are not in ENV, where they would override a settings file.
+#
+# Up to 0.6.0 the store was in /data whatever the variable or the file said. The node must not leave
+# that store behind and begin an empty one. If `config show` fails, `serve` reports the same error.
 ENTRYPOINT ["/bin/sh", "-c", "\
-    case $1 in --help | --version | --generate-completion-script*) ;; --*) \
-        set -- serve --data-dir=/data '--listen=[::]:7171' \"$@\"; \
+    case ${1---} in --help | --version | --generate-completion-script*) ;; --*) \
+        settings=$(\"$0\" config show --origin \"$@\" 2>/dev/null); \
+        field() { printf '%s\\n' \"$settings\" | grep -w \"^$1\" | cut -f \"$2\"; }; \
+        [ \"$(field listen 3)\" != default ] || set -- '--listen=[::]:7171' \"$@\"; \
+        folder=$(field data_dir 2); \
+        case $(field data_dir 3) in \
+            default) set -- --data-dir=/data \"$@\" ;; \
+            flag | '') ;; \
+            *) if [ -e /data/IDENTITY ] && [ ! -e \"$folder/IDENTITY\" ]; then \
+                echo \"error[data_elsewhere]: the store is in /data, but MARTLET_DATA_DIR or\" \
+                    \"data_dir names $folder, which has none\" >&2; \
+                echo \"     try: move the files of /data to $folder, or remove that setting\" >&2; \
+                exit 78; \
+            fi ;; \
+        esac; \
+        set -- serve \"$@\"; \
         case $*${MARTLET_CONFIG:+--config}${MARTLET_TLS_CERT:+--tls-cert} in \
             *--config* | *--tls-cert*) ;; \
             *) export MARTLET_INSECURE=\"${MARTLET_INSECURE-true}\" \
@@ -61,4 +79,4 @@ ENTRYPOINT ["/bin/sh", "-c", "\
         esac ;; \
     esac; \
     exec \"$0\" \"$@\"", "/usr/bin/martlet"]
-CMD ["--insecure"]
+CMD []

@@ -11,10 +11,11 @@
 # The names of the stores resolve only inside the containers. Run commands that ask a particular
 # store there: docker compose -f docker/compose.yaml exec martlet-1 martlet region split --kv m
 #
-# All ports are published on loopback only, because no token is created. The nodes communicate
-# without TLS (--insecure) on a network of these containers. Every program on that network can read
-# and write all data and join the cluster. For other networks, start each node with --tls-cert,
-# --tls-key, --peer-ca and an https address, so that stores verify each other's certificates.
+# This cluster is for trying Martlet. It needs no token (--open), so all ports are published on
+# loopback only. The nodes communicate without TLS (--insecure) on a network of these containers.
+# Every program on that network can read and write all data and join the cluster. For other networks,
+# replace both options: give each node --token-file, --tls-cert, --tls-key, --peer-ca and an https
+# address.
 name: martlet
 
 x-martlet: &martlet
@@ -65,6 +66,7 @@ services:
       - --data-dir=/data
       - --listen=[::]:7171
       - --insecure
+      - --open
       - --advertise=http://martlet-1:7171
     ports:
       - "127.0.0.1:7171:7171"
@@ -79,6 +81,7 @@ services:
       - --data-dir=/data
       - --listen=[::]:7171
       - --insecure
+      - --open
       - --advertise=http://martlet-2:7171
       - --join=http://martlet-1:7171
       - --join=http://martlet-3:7171
@@ -95,6 +98,7 @@ services:
       - --data-dir=/data
       - --listen=[::]:7171
       - --insecure
+      - --open
       - --advertise=http://martlet-3:7171
       - --join=http://martlet-1:7171
       - --join=http://martlet-2:7171

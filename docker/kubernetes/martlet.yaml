@@ -1,13 +1,15 @@
 # A Martlet cluster of three nodes that can be scaled up. docs/setup/install.md is the manual.
 #
+#   (umask 077; set -C; openssl rand -hex 32 > admin.token)
+#   kubectl create secret generic martlet-join --from-file=token=admin.token
 #   kubectl apply -f docker/kubernetes/martlet.yaml
 #   kubectl exec martlet-0 -- touch /run/martlet/create-cluster    # once, when the pod runs
 #   kubectl scale statefulset martlet --replicas 6
 #
 # The image is in no registry: build it with `make docker`, push it, and name it below.
 #
-# The nodes run without TLS (--insecure), so every pod that reaches them can read and write all data
-# and join the cluster. The NetworkPolicy limits this if the network plugin enforces it.
+# The Secret has the admin token of the new cluster. The pods show it to join, and to ask whether they
+# may stop. The nodes run without TLS (--insecure), so data and secrets travel in the clear.
 
 # The stable names of the pods. A node is ready only after it has reached others by these names.
 apiVersion: v1
@@ -125,8 +127,6 @@ spec:
                 "--allow-host=martlet" "--allow-host=martlet.$NAMESPACE" \
                 "--allow-host=martlet.$NAMESPACE.svc" \
                 "--allow-host=martlet.$NAMESPACE.svc.cluster.local"
-              # A cluster with tokens admits a new store only with the secret of an admin.
-              [ ! -e "$JOIN_TOKEN" ] || export MARTLET_TOKEN_FILE="$JOIN_TOKEN"
               if [ ! -e "$MARTLET_DATA_DIR/IDENTITY" ]; then
                 echo "Waiting for $SERVICE. If there is no cluster yet, create one:" \
                   "kubectl exec $POD -- touch $CREATE_FILE" >&2
@@ -152,7 +152,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - {name: SERVICE, value: "http://martlet:7171"}
             - {name: CREATE_FILE, value: /run/martlet/create-cluster}
-            - {name: JOIN_TOKEN, value: /etc/martlet/join/token}
+            - {name: MARTLET_TOKEN_FILE, value: /etc/martlet/join/token}
             # A folder within the volume, whose root may contain lost+found.
             - {name: MARTLET_DATA_DIR, value: /data/store}
             - {name: MARTLET_LISTEN, value: "[::]:7171"}
@@ -188,11 +188,10 @@ spec:
                   - sh
                   - -c
                   - |
-                    [ ! -e "$JOIN_TOKEN" ] || export MARTLET_TOKEN_FILE="$JOIN_TOKEN"
                     martlet stores --safe-to-stop self --wait --timeout 10m
                     status=$?
                     [ "$status" != 77 ] || echo "This pod stops unchecked. For the next one:" \
-                      "kubectl create secret generic martlet-join --from-file=token=admin.token" >&2
+                      "put the secret of an admin into the Secret martlet-join" >&2
                     sleep 5
                     exit "$status"
           resources:
@@ -210,7 +209,7 @@ spec:
         - name: run
           emptyDir: {}
         - name: join
-          secret: {secretName: martlet-join, optional: true, defaultMode: 0440}
+          secret: {secretName: martlet-join, defaultMode: 0440}
   volumeClaimTemplates:
     - metadata:
         name: data

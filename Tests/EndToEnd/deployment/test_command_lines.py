@@ -7,12 +7,14 @@ from string import Template
 
 import pytest
 from harness import ROOT, send, until, voters
+from harness.pages import blocks
 from harness.tracked import tracked
 from machines import IPV6, PORT, Bridge
 from s3_servers import REGION, ScriptedS3
 from shipped import DOCKER, command_of, image, pod, services, unit
 
 ARCHIVE_KEY = "1" * 64
+ADMIN_SECRET = "2" * 64
 # For tests that do not depend on the amount of IPv6.
 in_one_network = pytest.mark.parametrize("bridge", IPV6[:1], indirect=True)
 
@@ -30,30 +32,63 @@ def test_the_image(bridge):
     machine.await_page(server, "/readyz")
     machine.await_success(server, *image("HEALTHCHECK"))
     client = bridge.add("client")
-    client.run(*image("ENTRYPOINT"), "kv", "put", "a", "1", "--url", f"http://martlet:{PORT}")
+    put = *image("ENTRYPOINT"), "kv", "put", "a", "1", "--url", f"http://martlet:{PORT}"
+    client.run(*put, status=77)
+    client.write("/run/token", (machine.folder / "data/admin.token").read_text())
+    client.run(*put, "--token-file", "/run/token")
 
 
-SERVE = "serve --data-dir=/data --listen=[::]:7171"
+@in_one_network
+def test_the_image_of_the_readme_needs_no_token(bridge):
+    (block,) = (each for each in blocks("../README.md", "sh") if "docker run" in each)
+    machine = bridge.add("martlet")
+    server = machine.start(*image("ENTRYPOINT"), *block.rpartition(" martlet ")[2].split())
+    machine.await_page(server, "/readyz")
+    assert send(machine.url, "PUT", "/v1/kv/a", b"1").status == 200
+
+
+@in_one_network
+def test_the_image_leaves_no_store_behind(bridge):
+    machine = bridge.add("martlet")
+    server = machine.start(*image("ENTRYPOINT"), "--open")
+    machine.await_page(server, "/readyz")
+    machine.run("martlet", "kv", "put", "a", "1")
+    server.kill()
+    machine.variables["MARTLET_DATA_DIR"] = "/var/shop"
+    assert "move the files" in machine.run(*image("ENTRYPOINT"), "--open", status=78).messages
+    machine.run("mv", "/data", "/var/shop")
+    machine.await_page(machine.start(*image("ENTRYPOINT"), "--open"), "/v1/kv/a")
+
+
+LISTEN = "--listen=[::]:7171"
+SERVE = f"serve --data-dir=/data {LISTEN}"
 
 
 @pytest.mark.parametrize(
     ("variables", "arguments", "expected"),
     [
-        ("", "--cores 1", f"true martlet {SERVE} --cores 1"),
+        ("", "", f"true martlet {SERVE}"),
         ("MARTLET_ALLOW_HOST=db", "--insecure", f"true db {SERVE} --insecure"),
         ("MARTLET_INSECURE=false", "--cores 1", f"false martlet {SERVE} --cores 1"),
-        ("", "--tls-cert crt", f"- - {SERVE} --tls-cert crt"),
-        ("MARTLET_TLS_CERT=crt", "--cores 1", f"- - {SERVE} --cores 1"),
-        ("", "--config=file", f"- - {SERVE} --config=file"),
-        ("MARTLET_CONFIG=file", "--insecure", f"- - {SERVE} --insecure"),
+        ("", "--tls-cert crt --tls-key key", f"- - {SERVE} --tls-cert crt --tls-key key"),
+        ("MARTLET_TLS_CERT=crt MARTLET_TLS_KEY=key", "", f"- - {SERVE}"),
+        ("", "--config=/dev/null", f"- - {SERVE} --config=/dev/null"),
+        ("MARTLET_CONFIG=file", "--insecure", "- - serve --insecure"),
+        ("MARTLET_DATA_DIR=shop", "", f"true martlet serve {LISTEN}"),
+        ("", "--data-dir shop", f"true martlet serve {LISTEN} --data-dir shop"),
+        ("MARTLET_LISTEN=[::]:80", "", "true martlet serve --data-dir=/data"),
         ("", "serve --listen 0.0.0.0:7171", "- - serve --listen 0.0.0.0:7171"),
         ("", "--version", "- - --version"),
         ("", "--help", "- - --help"),
     ],
 )
-def test_the_image_adds_its_defaults_only_to_options(programs, variables, arguments, expected):
+def test_the_image_adds_only_missing_defaults(programs, variables, arguments, expected):
+    (programs.folder / "file").write_text('data_dir = "shop"\nlisten = ["127.0.0.1:80"]\n')
     program = programs.folder / "echo"
-    program.write_text('#!/bin/sh\necho "${MARTLET_INSECURE--} ${MARTLET_ALLOW_HOST--} $*"\n')
+    program.write_text(
+        '#!/bin/sh\n[ "$1" != config ] || exec martlet "$@"\n'
+        'echo "${MARTLET_INSECURE--} ${MARTLET_ALLOW_HOST--} $*"\n'
+    )
     program.chmod(0o755)
     words = [*variables.split(), *image("ENTRYPOINT")[:-1], program, *arguments.split()]
     assert programs.run("env", *words).text == f"{expected}\n"
@@ -133,6 +168,7 @@ def start_pod(bridge, name, *other_names, creates=False):
     fields = {"POD": name, "NAMESPACE": "shop", "HOST": name, "ZONE": ""}
     container, machine.variables = pod("martlet.yaml", **fields)
     assert container["ports"] == [{"name": "http", "containerPort": PORT}]
+    machine.write(machine.variables["MARTLET_TOKEN_FILE"], ADMIN_SECRET)
     if creates:
         machine.write(machine.variables["CREATE_FILE"], "")
     server = machine.start(*container["command"])
@@ -144,7 +180,9 @@ def start_pod(bridge, name, *other_names, creates=False):
 def test_the_pods_of_kubernetes(bridge):
     first = start_pod(bridge, "martlet-0", "martlet", creates=True)
     first.run("martlet", "kv", "put", "a", "1")
-    assert send(start_pod(bridge, "martlet-1").url, "GET", "/v1/kv/a").text == "1"
+    second = start_pod(bridge, "martlet-1")
+    assert second.run("martlet", "kv", "get", "a").text.strip() == "1"
+    assert send(second.url, "GET", "/v1/kv/a").status == 401
 
 
 def test_the_archive_and_the_restore_of_kubernetes(bridge):
@@ -160,6 +198,7 @@ def test_the_archive_and_the_restore_of_kubernetes(bridge):
         credentials = (machine.folder / "s3.toml").read_text()
         machine.write(variables["MARTLET_S3_CREDENTIALS_FILE"], credentials)
         machine.write(variables["MARTLET_ARCHIVE_KEY_FILE"], ARCHIVE_KEY)
+        machine.write(variables["MARTLET_TOKEN_FILE"], ADMIN_SECRET)
         for mount in container["volumeMounts"]:
             (machine.folder / mount["mountPath"][1:]).mkdir(parents=True, exist_ok=True)
         return container["command"] + container.get("args", [])

@@ -12,6 +12,7 @@ from guest.docker_engine import Engine, manual_command
 pytestmark = pytest.mark.long
 
 MANUAL = "setup/install.md#docker"
+TOKEN_VOLUME = "-v martlet-data:/data:ro"
 # Without the manual's limits, a node here would run two event loops, and its store take over 1 GiB.
 MACHINE = {"cores": 3, "memory_mib": 6144}
 
@@ -28,6 +29,11 @@ def container(engine):
     engine.run(first_block(MANUAL))
     engine.await_health("martlet")
     return "martlet"
+
+
+def ask(engine, path):
+    """The body of a response of the manual's node, with the token that the manual has saved."""
+    return engine.until(f'curl -fsS -u ":$(cat admin.token)" http://127.0.0.1:7171{path}')
 
 
 def test_a_build_gets_no_data_and_no_secret_of_a_checkout(engine):
@@ -63,7 +69,8 @@ def test_a_folder_of_a_user_holds_the_data_of_a_node_with_more_options(engine):
     engine.run(f"""
         useradd --create-home --uid 1500 --groups docker ann
         runuser --login ann --command 'mkdir data
-            docker run -d --name folder -p 127.0.0.1:7182:7171 {options} martlet --allow-host db'
+            docker run -d --name folder -p 127.0.0.1:7182:7171 {options} martlet \\
+                --allow-host db --open'
     """)
     engine.put("a", "1", port=7182)
     assert engine.run("curl -fsS -H 'Host: db' http://127.0.0.1:7182/v1/kv/a") == "1"
@@ -78,27 +85,33 @@ def test_a_folder_of_another_owner_is_refused(engine):
 
 
 def test_the_node_sees_both_limits(engine, container):
-    metrics = engine.get("/metrics")
+    metrics = ask(engine, "/metrics")
     assert len(re.findall(r"(?m)^martlet_loop_cpu_seconds_total\{", metrics)) == 1
     (bound,) = re.findall(r"(?m)^martlet_engine_memory_bound_bytes (\S+)", metrics)
     assert float(bound) < 1024 * MIB
 
 
 def test_another_container_reaches_the_node_by_its_name(engine, container):
+    put = f"docker run --rm --network shop martlet kv put a 0 --url http://{container}:7171"
+    assert "unauthenticated" in engine.run(put, status=77)
+    engine.run(f"{put} --token-file /data/admin.token".replace("--rm", f"--rm {TOKEN_VOLUME}"))
+    assert ask(engine, "/v1/kv/a") == "0"
     engine.run(manual_command("kv put"))
-    assert engine.get("/v1/kv/a") == "1"
+    assert ask(engine, "/v1/kv/a") == "1"
 
 
 @pytest.mark.parametrize("signal", ["SIGINT", "SIGTERM"])
 def test_a_command_ends_on_a_signal(engine, container, signal):
     watch = f"kv watch --url http://{container}:7171"
-    engine.run(f"docker run -d --name {signal} --network shop martlet {watch}")
-    engine.until(f"martlet kv put watched {signal}; docker logs {signal} | grep watched")
+    token = f"{TOKEN_VOLUME} -e MARTLET_TOKEN_FILE=/data/admin.token"
+    engine.run(f"docker run -d --name {signal} --network shop {token} martlet {watch}")
+    put = f"martlet kv put watched {signal} --token-file admin.token"
+    engine.until(f"{put}; docker logs {signal} | grep watched")
     status = engine.run(f"docker kill --signal {signal} {signal}; timeout 30 docker wait {signal}")
     assert int(status.split()[-1]) == 128 + Signals[signal]
 
 
 def test_the_node_returns_after_a_reboot(engine, container):
-    engine.put("boot", "kept")
+    engine.run("martlet kv put boot kept --token-file admin.token")
     engine.reboot()
-    assert engine.get("/v1/kv/boot") == "kept"
+    assert ask(engine, "/v1/kv/boot") == "kept"

@@ -25,6 +25,11 @@ def test_the_schema_refuses_a_misspelt_field():
         kubernetes_validate.validate(misspelt, "1.37", strict=True)
 
 
+def test_no_pod_starts_without_its_secret():
+    volumes = STATEFUL_SET["spec"]["template"]["spec"]["volumes"]
+    assert [each["secret"].get("optional") for each in volumes if "secret" in each] == [None]
+
+
 def test_pods_find_each_other_before_they_are_ready():
     spec = STATEFUL_SET["spec"]
     (peers,) = (each for each in MANIFESTS if each["metadata"]["name"] == spec["serviceName"])
@@ -55,7 +60,7 @@ class Pod(Node):
             "ZONE": self.zone,
             "SERVICE": self.service.url,
             "CREATE_FILE": str(self.create_file),
-            "JOIN_TOKEN": str(self.folder.parent / "join-token"),
+            "MARTLET_TOKEN_FILE": str(self.folder.parent / "join-token"),
             "MARTLET_DATA_DIR": str(self.data),
             "MARTLET_LISTEN": f"127.0.0.1:{self.port}",
             "MARTLET_ADVERTISE": self.url,
@@ -76,6 +81,9 @@ def test_a_pod_creates_a_cluster_only_on_request(cluster, tmp_path):
     script.chmod(0o755)
     first, second, third = cluster.nodes = [Pod(tmp_path, number) for number in range(3)]
     second.service = third.service = first
+    # On loopback, the first pod creates a cluster without tokens.
+    (wrong := tmp_path / "wrong-token").write_text("of-no-token")
+    (tmp_path / "join-token").write_text(wrong.read_text())
     first.create_file.touch()
     cluster.start(cluster.nodes)
     cluster.wait_until_settled()
@@ -87,10 +95,10 @@ def test_a_pod_creates_a_cluster_only_on_request(cluster, tmp_path):
     hook = CONTAINER["lifecycle"]["preStop"]["exec"]["command"]
     variables = third.variables | {"MARTLET_URL": third.url}
     with subprocess.Popen(
-        hook, env=variables | {"JOIN_TOKEN": ""}, stderr=subprocess.PIPE, text=True
+        hook, env=variables | {"MARTLET_TOKEN_FILE": str(wrong)}, stderr=subprocess.PIPE, text=True
     ) as unchecked:
         said = subprocess.check_output(hook, env=variables, text=True, timeout=WAIT_SECONDS)
-        assert "create secret" in unchecked.communicate(timeout=WAIT_SECONDS)[1]
+        assert "Secret martlet-join" in unchecked.communicate(timeout=WAIT_SECONDS)[1]
     assert unchecked.returncode == 77
     assert said == f"store {third.id} may be stopped\n"
 
