@@ -2031,6 +2031,7 @@ paths:
 
         A cut or damaged file is `backup_invalid`. The conflicts are `range_not_empty`, `backup_chain`,
         `clock_behind`, `restore_conflict` and `unique_violation`. The request timeout applies to each block.
+        A cluster without tokens refuses keys that needed a token with `last_admin`.
       parameters:
         - { $ref: '#/components/parameters/RestoreReplace' }
         - { $ref: '#/components/parameters/RestoreMore' }
@@ -2042,6 +2043,7 @@ paths:
         - { $ref: '#/components/parameters/RestoreIgnoreClock' }
         - { $ref: '#/components/parameters/ContinuedRestoreId' }
         - { $ref: '#/components/parameters/BackupSpace' }
+        - { $ref: '#/components/parameters/RestoreOpen' }
       requestBody:
         required: true
         content:
@@ -2523,7 +2525,7 @@ paths:
       operationId: listTokens
       tags: [Access]
       summary: The tokens of the cluster
-      description: The tokens in the order of their names, without secrets. Needs the role `admin`.
+      description: The tokens in the order of their names, without secrets. Needs the role `admin` or `backup`.
       parameters:
         - { $ref: '#/components/parameters/TokenLimit' }
         - { $ref: '#/components/parameters/Cursor' }
@@ -3099,7 +3101,7 @@ components:
     BackupWithTokens:
       name: with_tokens
       in: query
-      description: Also save the digests and rights of the tokens. It needs the role `admin`.
+      description: With `false`, the backup lacks the digests and rules of the tokens. It has them by default.
       schema: { type: boolean }
     ArchiveAfter:
       name: after
@@ -3140,6 +3142,11 @@ components:
       name: with_tokens
       in: query
       description: Also add the tokens of the backup, even those that were revoked since. Existing tokens stay as they are. The cluster must have an admin token already.
+      schema: { type: boolean }
+    RestoreOpen:
+      name: open
+      in: query
+      description: Let a cluster without tokens restore keys that needed a token, and serve them to every client.
       schema: { type: boolean }
     RestoreIgnoreClock:
       name: ignore_clock
@@ -5683,7 +5690,7 @@ components:
         secret_sha256:
           type: string
           pattern: '^[0-9a-fA-F]{64}$'
-          description: The hash of a secret that the client has drawn. The node then draws none.
+          description: The hash of a secret that the client has drawn at random, which backups contain. The node then draws none.
         rotate: { type: boolean, description: Replace the secret of a token that exists. }
         jwt: { $ref: '#/components/schemas/JwtSetting' }
       example: { role: monitor, ttl_seconds: 86400 }

@@ -162,7 +162,8 @@ OPERATIONS = {
     **rows(
         "token", "GET /v1/txns/{txn_id}", "POST /v1/txns/{txn_id}", statuses=INVALID, txn_id="-"
     ),
-    **rows("monitor", "GET /metrics", "GET /v1/status", "GET /v1/stores"),
+    **rows("monitor", "GET /metrics", "GET /v1/stores"),
+    **rows("monitor or backup", "GET /v1/status"),
     **rows("monitor or backup", "GET /v1/settings"),
     **rows("operator", "GET /v1/regions", "GET /v1/moves", "GET /v1/locks", "GET /v1/load"),
     **rows("operator", "GET /v1/requests", "GET /v1/slow-requests"),
@@ -215,7 +216,8 @@ OPERATIONS = {
         name="i",
     ),
     **rows("admin", "DELETE /v1/indexes/{name}", statuses=ABSENT, name="none"),
-    **rows("admin", "GET /v1/tokens", "GET /v1/tokens/{name}", name="admin"),
+    **rows("backup", "GET /v1/tokens"),
+    **rows("admin", "GET /v1/tokens/{name}", name="admin"),
     **rows("admin", "PUT /v1/tokens/{name}", body={"role": "monitor"}, name="another"),
     **rows("admin", "DELETE /v1/tokens/{name}", statuses=ABSENT, name="none"),
 }

@@ -42,8 +42,7 @@ extension Operation {
         case .stores(.sizes(let query), _):
             for range in query.ranges { visit(.range(.read, query.space, range)) }
         case .readiness(let verbose, _): if verbose { visit(.role(.monitor)) }
-        case .backup(let operation): if operation.savesTokens { visit(.role(.admin)) }
-        case .service, .metrics, .stores, .failpoints, .tokens: break
+        case .backup, .service, .metrics, .stores, .failpoints, .tokens: break
         }
     }
 

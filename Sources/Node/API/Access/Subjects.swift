@@ -19,9 +19,10 @@ extension Route {
         need(method).outlastsCopy || method.isSafe && [.events, .report, .log].contains(self)
     }
 
-    /// Whether the role `backup` is enough too, because a backup contains the response.
-    package func isSavedByBackups(_ method: Method) -> Bool {
-        method.isSafe && (self == .settings || self == .quotas || self == .indexes)
+    /// Whether the role `backup` is enough too, because a backup contains the response, or, for
+    /// the status, has to be encrypted like the store.
+    package func isReadByBackups(_ method: Method) -> Bool {
+        method.isSafe && [.settings, .quotas, .indexes, .tokens, .status].contains(self)
     }
 }
 

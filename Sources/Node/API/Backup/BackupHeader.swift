@@ -35,7 +35,9 @@ package struct BackupHeader: Hashable, Sendable {
     package var spaces = allSpaces
     package var range = KeyRange.all
     package var settings = ClusterSettings()
-    /// nil unless they were asked for.
+    /// Whether requests for these keys needed a token. It is known even without `tokens`.
+    package var needsTokens = false
+    /// nil if the backup lacks them, or has one that this program does not understand.
     package var tokens: [SavedToken]?
     /// The indexes that overlap the range. A node only writes them; `martlet restore` reads them.
     var indexes: [IndexDefinition] = []
@@ -76,6 +78,7 @@ package struct BackupHeader: Hashable, Sendable {
             for index in indexes { json.write(index) }
             json.endArray()
         }
+        if needsTokens { json.member("needs_tokens", true) }
         if let tokens {
             json.name("tokens")
             json.beginArray()
@@ -91,7 +94,7 @@ package struct BackupHeader: Hashable, Sendable {
     init(_ line: JSONValue) throws(Problem) {
         var found: (format: UInt64?, cluster: String?, version: Timestamp?)
         var names: [String] = []
-        var tokens: [SavedToken]?
+        var (tokens, needsTokens) = (nil as [SavedToken]?, false)
         var (range, since, settings) = (KeyRange.all, nil as Timestamp?, ClusterSettings())
         try line.forEachMember { (name, value) throws(Problem) in
             switch String(decoding: name, as: UTF8.self) {
@@ -103,6 +106,12 @@ package struct BackupHeader: Hashable, Sendable {
             case "start", "start_base64": range.start = try value.backupBound(name)
             case "end", "end_base64": range.end = try value.backupBound(name)
             case "tokens": tokens = SavedToken.all(in: value)
+            case "needs_tokens": needsTokens = needsTokens || value.boolean == true
+            // Before 0.7.0 only the commands have noted it, in this member.
+            case "configuration" where value.kind == .object:
+                try value.forEachMember { (name, value) throws(Problem) in
+                    if name.equals("needs_tokens"), value.boolean == true { needsTokens = true }
+                }
             case "spaces":
                 try value.forEachElement { (space) throws(Problem) in
                     names.append(try space.backupText(name))
@@ -128,6 +137,7 @@ package struct BackupHeader: Hashable, Sendable {
         else { throw .cause("lacks a legal cluster, version, range or list of spaces") }
         (self.cluster, self.version, self.since) = (cluster, version, since)
         (self.range, self.settings, self.tokens) = (range, settings, tokens)
+        self.needsTokens = needsTokens || tokens?.contains { !$0.isAnonymous } == true
     }
 }
 

@@ -10,10 +10,6 @@ package enum BackupOperation: Hashable, Sendable {
     case list(pretty: Bool)
     case abandon(Timestamp)
 
-    var savesTokens: Bool {
-        if case .backup(let request) = self { request.savesTokens } else { false }
-    }
-
     init(
         _ route: Route, _ request: Request, _ fields: Fields, _ tail: ArraySlice<UInt8>
     ) throws(Problem) {
@@ -36,7 +32,7 @@ package struct BackupRequest: Hashable, Sendable {
     package var cursor: BackupCursor?
     /// The backup has to be of the same history as this cursor.
     var after: ArchiveCursor?
-    package var savesTokens = false
+    package var savesTokens = true
 
     package init() {}
 
@@ -64,7 +60,7 @@ package struct BackupRequest: Hashable, Sendable {
         header.since = try fields.timestamp(.since)
         at = try fields.timestamp(.at)
         after = try fields.archiveCursor()
-        savesTokens = try fields.flag(.withTokens) ?? false
+        savesTokens = try fields.flag(.withTokens) ?? true
     }
 }
 
@@ -79,6 +75,9 @@ package struct RestoreRequest: Hashable, Sendable {
     package var appliesSettings = false
     package var addsTokens = false
     package var ignoresClock = false
+    /// Whether keys that needed a token may be restored: the cluster has tokens too, or the client
+    /// wants the keys to be open.
+    package var acceptsProtectedKeys = false
     /// The unfinished restore that the request may only continue.
     package var id: Timestamp?
     /// The file; nil if it follows in pieces.
@@ -88,7 +87,7 @@ package struct RestoreRequest: Hashable, Sendable {
 
     static let parameters = FieldNames(
         .prefix, .prefixBase64, .replace, .more, .dryRun, .withSettings, .withTokens,
-        .ignoreClock, .restoreID, .space)
+        .ignoreClock, .restoreID, .space, .open)
 
     fileprivate init(_ request: Request, _ fields: Fields) throws(Problem) {
         range = try fields.bounds()?.range ?? .all
@@ -99,6 +98,7 @@ package struct RestoreRequest: Hashable, Sendable {
         appliesSettings = try fields.flag(.withSettings) ?? false
         addsTokens = try fields.flag(.withTokens) ?? false
         ignoresClock = try fields.flag(.ignoreClock) ?? false
+        acceptsProtectedKeys = try fields.flag(.open) ?? false
         id = try fields.integer(.restoreID, in: 1 ... .max).map { Timestamp(rawValue: $0) }
         try Router.refuseCodings(request)
         try request.refuseForm()

@@ -13,7 +13,7 @@ extension Limits {
 }
 
 package struct SavedToken: Hashable, Sendable {
-    package let name: String
+    package var name: String
     private let digest: SecretDigest?
     private let terms: TokenTerms
     private let expiresAt: WallTime?
@@ -22,6 +22,10 @@ package struct SavedToken: Hashable, Sendable {
         (name, digest) = (token.name, token.digest)
         (terms, expiresAt) = (token.terms, token.expiresAt)
     }
+
+    package var hasSecret: Bool { digest != nil }
+
+    var isAnonymous: Bool { name == Token.anonymousName }
 
     /// The change that adds the token, and leaves one of its name alone; nil if it has expired.
     package func addition(at wall: WallTime) -> TokenChange? {
@@ -97,7 +101,8 @@ extension [SavedToken] {
         throw Problem(
             .requestTooLarge,
             "The tokens have \(json.bytes.count) bytes as JSON, and a backup has room for "
-                + "\(Limits.backupTokenBytes). Leave out with_tokens, or revoke some.",
+                + "\(Limits.backupTokenBytes). Revoke some, or give with_tokens=false "
+                + "(commands: --without-tokens).",
             limit: Limits.backupTokenBytes)
     }
 }
@@ -105,8 +110,14 @@ extension [SavedToken] {
 extension Problem {
     package static let backupLacksTokens = Problem.mistake(
         .invalidArgument, at: FieldName.withTokens.text,
-        "The backup was taken without with_tokens, or its tokens need a later version of Martlet. "
-            + "Nothing was written. Leave it out.")
+        "The backup lacks the tokens, or they need a later version of Martlet. Nothing was "
+            + "written. Leave it out.")
+
+    package static let restoreOpensKeys = Problem(
+        .lastAdmin,
+        "The keys of this backup needed a token, and this cluster serves every client. Nothing was "
+            + "written. Create an admin first (martlet token create NAME --role admin), and add "
+            + "with_tokens=true for the saved tokens. open=true restores without protection.")
 
     /// The first admin of a file would end the restore that adds it, and its secret may be
     /// lost.

@@ -56,7 +56,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case age
     case until
     case historySeconds
-    case replace, more, withSettings, withTokens, ignoreClock, restoreID, stored, after
+    case replace, more, withSettings, withTokens, ignoreClock, restoreID, stored, after, open
     case readVersion, readKeys, readRanges
     case notEqual, notEqualBase64
     case less, atMost, greater, atLeast
@@ -177,6 +177,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .withSettings: "with_settings"
         case .withTokens: "with_tokens"
         case .ignoreClock: "ignore_clock"
+        case .open: "open"
         case .restoreID: "restore_id"
         case .stored: "stored"
         case .after: "after"

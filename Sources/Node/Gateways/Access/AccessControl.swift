@@ -168,7 +168,7 @@ package struct AccessControl: Sendable {
         if case .role(let role) = need { lack = token.lack(of: .role(role)) }
         forEachDemand { if lack == nil { lack = token.lack(of: $0) } }
         guard let lack else { return }
-        if context.route.isSavedByBackups(context.method), token.has(.backup) { return }
+        if context.route.isReadByBackups(context.method), token.has(.backup) { return }
         throw .denied(lack, to: token)
     }
 

@@ -48,8 +48,10 @@ extension Gateway {
     private func work(
         for operation: BackupOperation, at now: Now
     ) throws(Problem) -> HostedBackups.Work {
+        let hasTokens = access.copy?.table.head.isEnforced == true
         switch operation {
         case .backup(var request):
+            request.header.needsTokens = hasTokens
             if request.savesTokens {
                 let live = access.copy?.table.tokens.filter { !$0.hasExpired(at: now.wall) } ?? []
                 request.header.tokens = live.sorted { $0.name < $1.name }.map(SavedToken.init)
@@ -63,10 +65,9 @@ extension Gateway {
                 throw problem
             }
             return .backup(run, isStarved: false)
-        case .restore(let request):
-            if request.addsTokens, access.copy?.table.head.isEnforced != true {
-                throw .restoreLacksAdmin
-            }
+        case .restore(var request):
+            if request.addsTokens, !hasTokens { throw .restoreLacksAdmin }
+            if hasTokens { request.acceptsProtectedKeys = true }
             let run = RestoreRun(request, cluster: info.cluster, mutations: rules.mutations)
             return .restore(run, isAbandoning: false)
         case .abandon(let id): return .restore(RestoreRun(abandoning: id), isAbandoning: true)

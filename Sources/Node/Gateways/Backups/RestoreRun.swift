@@ -142,6 +142,7 @@ package struct RestoreRun: Sendable {
         }
         if request.addsTokens, header.tokens == nil { throw .backupLacksTokens }
         guard request.isDryRun else {
+            if header.needsTokens, !request.acceptsProtectedKeys { throw .restoreOpensKeys }
             return request.id == nil ? walk(.checkingRoom) : askForAttempt()
         }
         guard header.since == nil else { throw .dryRunOfIncrement }

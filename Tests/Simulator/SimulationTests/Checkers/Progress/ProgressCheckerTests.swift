@@ -155,7 +155,7 @@ private func at(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1
             "jwt", "issuer", "audience", "claims", "any_subject", "jwks_url", "jwks", "ca_pem",
         ]
         let ofRestores = [
-            "replace", "with_tokens", "with_settings", "ignore_clock", "more", "restore_id",
+            "replace", "with_tokens", "with_settings", "ignore_clock", "more", "restore_id", "open",
         ]
         // The worlds with indexes send these.
         let ofIndexes = ["index", "unique", "paged", "per_folder"]
