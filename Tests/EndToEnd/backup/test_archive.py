@@ -189,20 +189,19 @@ def test_tokens(new_cluster, archive, tmp_path):
         return ["--token-file", tmp_path / name]
 
     old, new = new_cluster(1), new_cluster(1)
-    admin, saver = use(old, "root", "admin"), use(old, "saver", "backup")
-    for options in [], [*saver, "--with-tokens"]:
-        archive.command("run", "--url", old[0].url, *options, status=77)
-    writer = archive.start(old.nodes, *saver)
+    use(old, "root", "admin")
+    saver, restoring = use(old, "saver", "backup"), use(new, "other", "admin")
+    archive.command("run", "--url", old[0].url, status=77)
+    writer = archive.start(old.nodes, *saver, "--without-tokens")
     archive.catch_up(writer, old[0])
     stop(writer)
-    restoring = [*use(new, "other", "admin"), "--with-tokens"]
-    archive.restore(new[0], *restoring, status=64)
-    writer = archive.start(old.nodes, *admin, "--with-tokens")
+    archive.restore(new[0], *restoring, "--with-tokens", status=64)
+    writer = archive.start(old.nodes, *saver)
     await_event(writer, "archive_backup")
     stop(writer)
-    once = ["backup", "--url", old[0].url, *admin]
-    assert b"--with-tokens" in archive.command(*once, status=64).stderr
-    archive.command(*once, "--with-tokens")
+    once = ["backup", "--url", old[0].url, *saver]
+    assert b"--without-tokens" in archive.command(*once, "--without-tokens", status=64).stderr
+    archive.command(*once)
     assert "2 tokens added" in archive.restore(new[0], *restoring)
 
 

@@ -85,25 +85,11 @@ def test_the_commands_name_the_place_and_the_keys(programs, node, key):
     assert f"the keys {', '.join(both)}" in archive.command("verify").stdout.decode()
 
 
-@pytest.mark.parametrize("sign", ["the store", "tokens", "the same place", None])
-def test_a_plain_archive_that_looks_like_a_mistake(new_node, archive, key, tmp_path, sign):
-    node, options = new_node(*["--encryption-key-file", key] * (sign == "the store")), []
-    if sign == "tokens":
-        secret = node.succeed("PUT", "/v1/tokens/root", {"role": "admin"})["secret"]
-        options = ["--token-file", save({"token": secret.encode()}, tmp_path) / "token"]
-    if sign == "the same place":
-        save({Timeline().backup("kv", 0) + "/end": b"MRTSEAL1" + bytes(60)}, archive.words[0])
-    writer = archive.start([node], *options)
-    assert ", not encrypted;" in writer.messages
-    if sign:
-        await_event(writer, "archive_not_encrypted")
-        assert sign in writer.messages
-    else:
-        archive.catch_up(writer, node)
-        stop(writer)
-        assert ("archive_not_encrypted" in writer.messages) == (
-            "encryption_key_id" in node.get("/v1/status")["store"]
-        )
+def test_a_plain_archive_beside_an_encrypted_one_needs_plain(node, archive):
+    save({Timeline().backup("kv", 0) + "/end": b"MRTSEAL1" + bytes(60)}, archive.words[0])
+    assert b"the same place" in archive.command("run", "--url", node.url, status=78).stderr
+    assert len(list(archive.words[0].iterdir())) == 1
+    assert ", not encrypted;" in archive.start([node], "--plain").messages
 
 
 def test_a_key_file_that_loses_the_key_in_use(start, archive, key, tmp_path):

@@ -1,17 +1,15 @@
 """The loss of a cluster: its settings, quotas and tokens, and what a restore says is left out."""
 
 import json
-import os
 import re
 
 import pytest
 import yaml
-from archives import Timeline, await_event, present, save, stop
+from archives import Timeline, present, save, stop
 from backups import backup, contents, end_of_block, header, numbered, put, restore, run, state
-from harness import ROOT, Client, Cluster
+from harness import ROOT, Client
 from harness.pages import blocks
 
-EARLIER = os.environ.get("MARTLET_LEVEL_10_PROGRAM")
 SETTINGS = {
     "history_seconds": 3600,
     "replicas": 4,
@@ -69,7 +67,7 @@ def said(cluster, *words, **options):
 
 
 def follow(archive, cluster, *options):
-    writer = archive.start(cluster.nodes, "--with-tokens", *cluster.token_options, *options)
+    writer = archive.start(cluster.nodes, *cluster.token_options, *options)
     archive.catch_up(writer, cluster[0])
     return writer
 
@@ -117,12 +115,13 @@ def test_a_restore_names_what_it_leaves_out_and_can_add_it_later(new_cluster, tm
     old, new, file = protect(new_cluster(1, *ZONE)), new_cluster(1), tmp_path / "saved"
     configure(old)
     app = create(old, "app")
-    assert said(old, "backup", file, "--with-tokens") == ""
-    before = configuration(new)
+    assert said(old, "backup", file) == ""
+    before = configuration(protect(new))
+    put(new[0], "kv", {b"own": b"1"})
     text = said(new, "restore", file, "--dry-run", "--with-configuration")
     assert "8 settings and 3 quotas would be restored" in text
-    text = said(new, "restore", "-", given=file.read_bytes())
-    assert "warning[no_tokens]" in text and "2 tokens are left out: app, root" in text
+    text = said(new, "restore", "-", "--replace", given=file.read_bytes())
+    assert "1 token is left out: app" in text
     assert "replicas=4" in text and "3 quotas are left out: all, binary, exceeded" in text
     assert "range_not_empty" in said(new, "restore", file, "--with-configuration", status=65)
     assert configuration(new) == before
@@ -131,8 +130,9 @@ def test_a_restore_names_what_it_leaves_out_and_can_add_it_later(new_cluster, tm
         put(new[0], space, {b"\0": b"written since"})
     keys, cursor = state(new[0]), new[0].get("/v1/backup/changes")["cursor"]
     words = "restore", "-", "--without-keys", "--replace", *EVERYTHING
-    text = said(protect(new), *words, given=file.read_bytes())
-    assert re.search("name was in use.*: root\n", text) and 'leader_zone="a" is left out' in text
+    text = said(new, *words, given=file.read_bytes(), status=65)
+    assert re.search("name was in use.*: root\n", text)
+    assert 'error[not_restored]: all is restored except the setting leader_zone="a"' in text
     assert configuration(new) == (SETTINGS | {"leader_zone": ""}, QUOTAS) and works(new, app)
     assert state(new[0]) == keys
     assert new[0].get(f"/v1/backup/changes?after={cursor}")["commits"] == []
@@ -163,13 +163,18 @@ def test_replace_counts_the_raw_keys_that_it_deletes(node, archive):
     for _ in range(2):
         assert "raw_keys_replaced" not in archive.restore(node, "--replace")
     put(node, "raw", {b"n": b"newer", b"n1": b"", b"n2": b"", b"other": b""})
+    before = state(node)
+    assert "--space kv" in archive.restore(node, "--replace", status=64)
+    run([node], "restore", "-", "--replace", given=archive.export(), status=64)
+    assert state(node) == before
     text = archive.restore(node, "--replace", "--space", "kv")
     assert "raw_keys_replaced" not in text and "writes of raw keys" not in text
-    for options in ["--dry-run"], []:
+    for options in ["--dry-run"], ["--space", "raw"]:
         text = archive.restore(node, "--replace", "--prefix", "n", *options)
         assert "deletes 2 raw keys, and resets 1 " in text
     assert state(node) == {("kv", b"n"): b"2", ("raw", b"n"): b"0", ("raw", b"other"): b""}
-    messages = run([node], "restore", "-", "--replace", given=archive.export()).stderr
+    words = "restore", "-", "--replace", "--space", "raw"
+    messages = run([node], *words, given=archive.export()).stderr
     assert b"raw_keys_replaced" in messages and b"writes of raw keys" in messages
 
 
@@ -216,7 +221,9 @@ def test_each_moment_has_its_tokens(new_cluster, archive):
         file.unlink()
     assert b"/configuration/" in archive.command("verify", status=65).stderr
     archive.restore(new[0], "--with-tokens", *new.token_options, status=65)
-    assert "warning[archive_damaged]" in archive.restore(new[0], *new.token_options)
+    archive.restore(new[0], *new.token_options, status=65)
+    only_keys = "--without-tokens", "--without-configuration", *new.token_options
+    assert "warning[archive_damaged]" in archive.restore(new[0], *only_keys)
     assert "tokens" not in header(archive.export())
 
 
@@ -236,16 +243,14 @@ def test_a_rotated_secret_is_saved_and_unchanged_tokens_are_not_read(new_cluster
 
 
 @pytest.mark.long
-def test_tokens_that_cannot_be_read_stop_no_commits(new_cluster, archive, tmp_path):
+def test_the_role_backup_archives_each_change_of_the_tokens(new_cluster, archive, tmp_path):
     old = protect(new_cluster(1))
-    (file := tmp_path / "token").write_text(create(old, "saver", role="admin"))
-    writer = archive.start(old.nodes, "--with-tokens", "--token-file", file)
+    (file := tmp_path / "token").write_text(create(old, "saver", role="backup"))
+    writer = archive.start(old.nodes, "--token-file", file)
     archive.catch_up(writer, old[0])
-    for count, role in enumerate(["backup", "admin"], 1):
-        old.succeed("PUT", "/v1/tokens/saver", {"role": role})
-        await_event(writer, "archive_configuration", count)
-        archive.catch_up(writer, old[0])
-        assert (b"the tokens are those of" in archive.command("export").stderr) == (count == 1)
+    create(old, "late")
+    archive.catch_up(writer, old[0])
+    assert saved_tokens(archive) == {"root", "saver", "late"}
 
 
 @pytest.mark.long
@@ -257,25 +262,3 @@ def test_old_configurations_are_deleted_and_needed_ones_stay(node, archive):
     archive.command("verify")
     for moment in archive.ranges()[0]:
         assert "configuration" in header(archive.export("--at", moment))
-
-
-@pytest.mark.skipif(not EARLIER, reason="MARTLET_LEVEL_10_PROGRAM names no program")
-def test_with_the_nodes_and_commands_of_0_4_0(archive, programs, tmp_path):
-    with Cluster(folder=tmp_path / "old") as old, Cluster(folder=tmp_path / "new") as new:
-        for cluster, admin in (old, "root"), (new, "rescue"):
-            cluster.program = EARLIER
-            cluster.create(1, *ZONE)
-            protect(cluster, admin)
-        writer = follow(archive, old)
-        configure(old)
-        (token := tmp_path / "token").write_text(create(old, "saver", role="backup"))
-        archive.catch_up(writer, old[0])
-        writer.kill()
-        assert b"warning[not_saved]" in run(old.nodes, "backup", "--token-file", token).stderr
-        said(old, "backup", tmp_path / "file")
-        programs.run(EARLIER, "archive", "verify", *archive.words)
-        for source in ["--archive", *archive.words], [tmp_path / "file", "--replace"]:
-            programs.run(EARLIER, "restore", *source, "--url", new[0].url, *new.token_options)
-            assert state(new[0]) == state(old[0])
-        archive.restore(new[0], "--without-keys", *EVERYTHING, *new.token_options)
-        assert configuration(new) == (SETTINGS, QUOTAS) and works(new, token.read_text())

@@ -117,8 +117,9 @@ def test_martlets_options_win(listing, script, home):
     file = ["--s3-credentials-file", home / ".aws/x"]
     for text in f"\ufeff# a\n\n[default]\n{GOOD}", f"[profile default]\n{PROCESS}", document():
         listing(WRONG_VARIABLES | {"x": text}, *file)
-    assert "--s3-profile has no effect" in listing({}, *file, "--s3-profile", "a")
-    assert "process has no effect" in listing({}, *file, "--s3-credential-process", "false")
+    assert "--s3-profile has no effect" in listing({}, *file, "--s3-profile", "a", status=64)
+    both = [*file, "--s3-credential-process", "false"]
+    assert "process has no effect" in listing({}, *both, status=64)
     listing({"x": f"[default]\n{WRONG}[b]\n{GOOD}"}, *file, "--s3-profile", "b")
     script.prints(Expiration=None, SessionToken=None, AccountId="1")
     said = listing({"MARTLET_S3_CREDENTIALS_FILE": str(file[1])}, *script.options)

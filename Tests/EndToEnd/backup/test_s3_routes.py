@@ -148,9 +148,10 @@ def test_each_put_and_nothing_else_asks_for_encryption(s3, start, options, metho
         s3.archive.programs.run(program, "archive", "verify", *s3.archive.words)
 
 
-def test_a_server_that_ignores_the_encryption_is_reported_once(s3, start):
+def test_a_server_that_ignores_the_encryption_gets_no_data(s3, node):
     s3.confirms_encryption = False
-    assert write(s3.archive, start(), "--s3-sse", "AES256").count("s3_encryption_unconfirmed") == 1
+    refusal = s3.archive.command("run", "--url", node.url, "--s3-sse", "AES256", status=78)
+    assert b"s3_encryption_unconfirmed" in refusal.stderr and not s3.objects
 
 
 def test_only_a_reader_warns_of_the_flags_of_encryption(s3, start, programs):
@@ -180,18 +181,21 @@ def test_seaweedfs_confirms_its_encryption(programs, start):
     assert "unconfirmed" not in write(archive, node, "--s3-sse", "AES256")
 
 
-def test_a_directory_warns_of_the_options_of_s3(s3, programs, node, tmp_path):
+def test_a_directory_refuses_flags_of_s3_and_warns_of_settings(s3, programs, node, tmp_path):
     (file := tmp_path / "martlet.toml").write_text('s3_sse = "AES256"\ns3_insecure = false\n')
     programs.variables = {"MARTLET_CONFIG": str(file), "MARTLET_S3_PROFILE": "a"}
-    writer = Archive(programs, "backups/shop", *s3.archive.words[1:]).start([node])
-    names = "--s3-endpoint, --s3-region, --s3-credentials-file, MARTLET_S3_PROFILE and s3_sse"
+    mistaken = Archive(programs, tmp_path / "shop", *s3.archive.words[1:])
+    assert b"s3://BUCKET/PATH" in mistaken.command("run", "--url", node.url, status=64).stderr
+    assert not mistaken.words[0].exists()
+    writer = Archive(programs, "backups/shop").start([node])
+    names = "MARTLET_S3_PROFILE and s3_sse"
     assert f"{names} have no effect for an archive in a directory" in writer.messages
     assert "s3://BUCKET/PATH" in writer.messages and not s3.requests
 
 
 def test_options_of_tls_without_an_effect(servers, programs):
     plain, secure = servers("http")[0].archive, servers("https")[0].archive
-    assert b"--s3-ca has no effect" in plain.command("list", *secure.words[-2:]).stderr
+    assert b"--s3-ca has no effect" in plain.command("list", *secure.words[-2:], status=64).stderr
     assert b"--s3-insecure has no effect" in secure.command("list", "--s3-insecure").stderr
     programs.variables = {"MARTLET_S3_INSECURE": "yes"}
     assert "unless it is true" in programs.run("martlet", "archive", "list", *plain.words).messages

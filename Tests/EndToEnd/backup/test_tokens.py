@@ -27,13 +27,15 @@ def test_roles(new_node):
     operator = create(node, root, "operator", role="operator")
     data = send(node, saver, "GET", "/v1/backup").body
     run([], "verify", "-", given=data)
+    assert [token["name"] for token in header(data)["tokens"]] == ["operator", "root", "saver"]
+    data = send(node, saver, "GET", "/v1/backup", with_tokens="false").body
     assert "tokens" not in header(data)
-    for route in "settings", "quotas":
+    for route in "settings", "quotas", "tokens", "status":
         assert send(node, saver, "GET", f"/v1/{route}").status == 200
     assert send(node, saver, "PATCH", "/v1/settings", {}).status == 403
     assert send(node, None, "GET", "/v1/backup").status == 401
     assert send(node, operator, "GET", "/v1/backup").status == 403
-    assert send(node, saver, "GET", "/v1/backup", with_tokens="true").status == 403
+    assert send(node, saver, "PUT", "/v1/tokens/saver", {"role": "admin"}).status == 403
     for secret, status in (None, 401), (saver, 403), (operator, 403), (root, 200):
         assert send(node, secret, "PUT", "/v1/restore", data, replace="true").status == status
     refusal = send(node, root, "PUT", "/v1/restore", data, replace="true", with_tokens="true")
@@ -48,7 +50,7 @@ def test_tokens_are_added_and_never_changed(new_node, new_cluster):
     old_root = create(old, None, "root", role="admin")
     app = create(old, old_root, "app", rights=[right], streams=7, ttl_seconds=3600)
     create(old, old_root, "anonymous", role="monitor")
-    data = send(old, old_root, "GET", "/v1/backup", with_tokens="true").body
+    data = send(old, old_root, "GET", "/v1/backup").body
     assert app.encode() not in data
     assert hashlib.sha256(app.encode()).hexdigest() in json.dumps(header(data)["tokens"])
 
@@ -82,12 +84,12 @@ def test_the_commands_restore_the_tokens_of_the_last_file(new_node, tmp_path):
         file = tmp_path / f"token{node.port}"
         file.touch(0o600)
         file.write_text(roots[node])
-        options[node] = ["--with-tokens", "--token-file", file]
+        options[node] = ["--token-file", file]
     revoked = create(old, roots[old], "revoked", role="monitor")
     kept = create(old, roots[old], "kept", role="monitor")
     run([old], "backup", full, *options[old])
     assert send(old, roots[old], "DELETE", "/v1/tokens/revoked").status == 200
     run([old], "backup", last, "--since", full, *options[old])
-    assert b"1 token added" in run([new], "restore", full, last, *options[new]).stdout
+    assert b"2 tokens added" in run([new], "restore", full, last, *options[new]).stderr
     assert [send(new, each, "GET", "/v1/token").status for each in (kept, revoked)] == [200, 401]
     assert b"token" in run([new], "restore", full, "--replace", status=77).stderr

@@ -26,7 +26,7 @@ def test_a_restore_declares_the_indexes_of_its_keys(start):
     assert names(new) == ["email"]
     remove(new)
     declare(new, EMAIL | {"prefix": "other/"})
-    result = run([new], "restore", "-", "--without-keys", given=data)
+    result = run([new], "restore", "-", "--without-keys", given=data, status=65)
     assert b"the index email=" in result.stderr and b"1 index declared" in result.stdout
     assert built(new, "binary") == built(old, "binary") and built(new)["prefix"] == "other/"
 

@@ -34,22 +34,16 @@ package struct Archive: Sendable {
 
     func write(_ name: String, _ content: Bytes) async throws(CommandFailure) {
         try await BlockingCall.run { () throws(CommandFailure) in
-            let packed = GzipEncoder(inputMax: content.count).encode(content)
+            let packed = content.gzipped
             try store.put(name, keys?.seal(packed, name: name) ?? packed)
         }
     }
 
     func content(of name: String, stored: Bytes?) throws(CommandFailure) -> Bytes {
         guard let stored else { throw .damage(of: name, "is missing") }
-        let (decoder, packed) = (GzipDecoder(), try unseal(stored, name))
-        var content = Bytes()
-        let outcome = packed.withUnsafeBytes {
-            decoder.feed($0) {
-                content += $0
-                return content.count <= Limits.objectBytes
-            }
+        guard let content = try unseal(stored, name).gunzipped(limit: Limits.objectBytes) else {
+            throw .damage(of: name, Self.changed)
         }
-        guard outcome == .taken, decoder.isDone else { throw .damage(of: name, Self.changed) }
         return content
     }
 
@@ -64,11 +58,7 @@ package struct Archive: Sendable {
         }
         do { return try keys.unseal(stored, name: name) } catch {
             switch error {
-            case .unknownKey(let id):
-                throw CommandFailure(
-                    .configuration, CommandFailure.unknownKeyCode,
-                    "\(name) is encrypted with the key \(id.hex), which the key file lacks",
-                    advice: "add that key as a further line of --archive-key-file")
+            case .unknownKey(let id): throw .unknownKey(id, of: name, option: "--archive-key-file")
             case .notSealed where stored.starts(with: Self.gzipMagic):
                 throw CommandFailure(
                     .configuration, "archive_not_encrypted", "\(name) is not encrypted",
@@ -80,14 +70,38 @@ package struct Archive: Sendable {
     }
 }
 
+extension Bytes {
+    var gzipped: Bytes { GzipEncoder(inputMax: count).encode(self) }
+
+    /// nil if the bytes are damaged, or their content exceeds the limit.
+    func gunzipped(limit: Int) -> Bytes? {
+        let decoder = GzipDecoder()
+        var content = Bytes()
+        let outcome = withUnsafeBytes {
+            decoder.feed($0) {
+                content += $0
+                return content.count <= limit
+            }
+        }
+        return outcome == .taken && decoder.isDone ? content : nil
+    }
+}
+
 extension CommandFailure {
     private static let damageCode = "archive_damaged"
-    fileprivate static let unknownKeyCode = "encryption_key_wrong"
+    private static let unknownKeyCode = "encryption_key_wrong"
 
     static func damage(of name: String, _ cause: String) -> CommandFailure {
         CommandFailure(
             .dataWrong, damageCode, "\(name) \(cause)",
             advice: "put that object back from a copy of the archive")
+    }
+
+    static func unknownKey(_ id: UInt64, of name: String, option: String) -> CommandFailure {
+        CommandFailure(
+            .configuration, unknownKeyCode,
+            "\(name) is encrypted with the key \(id.hex), which the key file lacks",
+            advice: "add that key as a further line of \(option)")
     }
 
     var isDamage: Bool { diagnosis?.code == Self.damageCode }

@@ -127,11 +127,15 @@ package final class ArchiveExport: BackupSource {
         return spaces.count == 1 ? "raw keys are \(raw)" : "\(versioned), and raw keys \(raw)"
     }
 
-    package var firstLine: FirstLine? {
+    package var beginning: BackupBeginning {
+        var header = header
+        header.needsTokens = header.needsTokens || configuration.saved?.needsTokens == true
         var writer = BackupWriter(header)
         writer.add(VersionedPage(), count: 0, end: nil)
-        guard case .part(let lines)? = writer.next() else { return nil }
-        return FirstLine(of: FirstLine.adding(addedMembers, to: lines))
+        guard case .part(let lines)? = writer.next(),
+            let line = FirstLine(of: FirstLine.adding(addedMembers, to: lines))
+        else { preconditionFailure("a writer with a page begins with a line of JSON") }
+        return BackupBeginning(header: header, line: line)
     }
 
     private var addedMembers: JSONObject {

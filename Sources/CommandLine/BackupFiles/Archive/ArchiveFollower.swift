@@ -24,6 +24,7 @@ struct ArchiveFollower {
     private var keyFileState = KeyFileState.hasKey
     /// Until a segment is stored, a wrong setting or credential ends the command.
     private var hasStored = false
+    private var isEncryptionChecked = false
     /// The failures since the last success, and when one of them was logged.
     private var failureCount = 0
     private var loggedAt: ContinuousClock.Instant?
@@ -127,6 +128,8 @@ struct ArchiveFollower {
         let isRepeated = unwritten != nil
         let (segment, known) = if let unwritten { unwritten } else { try await fetch() }
         unwritten = (segment, known)
+        if !isEncryptionChecked { try await writer.checkEncryption() }
+        isEncryptionChecked = true
         let cursor = segment.content.cursor
         if !isRepeated, !segment.content.hasMore { writer.compareClock(with: cursor.version) }
         let name = ArchivedSegment(from: known.cursor.version, to: cursor.version)
@@ -197,10 +200,6 @@ struct ArchiveFollower {
     private func checkAccess() async throws(CommandFailure) {
         try await BlockingCall.run { [writer] () throws(CommandFailure) in
             try writer.archive.store.prepare()
-        }
-        // This needs an admin, like the backup of the tokens.
-        if writer.schedule.savesTokens {
-            _ = try await server.call("GET", server.target("tokens?limit=1"))
         }
     }
 

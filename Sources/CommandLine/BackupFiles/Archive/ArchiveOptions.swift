@@ -35,24 +35,12 @@ package struct ArchiveOptions: ParsableArguments {
 
     private func keys(toWrite: Bool) throws(CommandFailure) -> KeyRing? {
         guard let path = archiveKeyFile ?? ClientFile.value(of: .archiveKeyFile) else { return nil }
-        do throws(SystemError) { if toWrite { try syncFile(path) } } catch {
-            let reason = "it cannot be synced: \(error.reason)"
-            throw CommandFailure(
-                .diskFailed(path: describeKeyFile(path), reason: reason), format: .text)
-        }
-        do { return try KeyRing(file: path) } catch {
-            throw CommandFailure(
-                .configuration, "encryption_key_invalid",
-                "\(describeKeyFile(path)) \(error.reason)",
-                advice:
-                    "name the archive's key file; openssl rand -hex 32 makes a key for a new one"
-            )
-        }
+        return try KeyRing(given: path, toWrite: toWrite)
     }
 
     private func store(at location: String) throws(CommandFailure) -> any ObjectStore {
         guard location.isEmpty || location.contains("://") || location.hasPrefix("s3:") else {
-            s3.warnOfDirectory()
+            try s3.checkUnused()
             return DirectoryStore(root: location)
         }
         let path = location.trimmingPrefix("s3://").dropLast(location.hasSuffix("/") ? 1 : 0)

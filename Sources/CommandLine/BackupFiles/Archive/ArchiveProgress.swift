@@ -11,7 +11,7 @@ package struct ArchiveSchedule: Sendable {
     package var fullEvery = Duration.seconds(86_400)
     package var rawEvery = Duration.seconds(3_600)
     package var keep = Duration.seconds(7 * 86_400)
-    package var savesTokens = false
+    package var savesTokens = true
 
     package init() {}
 

@@ -65,7 +65,7 @@ extension ArchiveWriter {
         guard hasTokens, !schedule.savesTokens else { return }
         throw CommandFailure(
             .usage, "archive_has_tokens", "the new backup would lack the tokens of the last one",
-            advice: "--with-tokens")
+            advice: "the same without --without-tokens")
     }
 
     /// The backup has the version of a stored segment. History with a later one: (1) the backup has
@@ -88,7 +88,7 @@ extension ArchiveWriter {
         }
         let query = [
             "space=\(space.rawValue)", "at=\(version.rawValue)",
-            "after=\(percentEncoded(known.cursor.text))", hasTokens ? "with_tokens=true" : "",
+            "after=\(percentEncoded(known.cursor.text))", hasTokens ? "" : "with_tokens=false",
         ]
         do throws(CommandFailure) {
             var download = Download(server: server, query: query, base: nil, output: parts)

@@ -3,7 +3,6 @@
 internal import Base
 internal import CommandSupport
 internal import Glibc
-internal import HTTPCore
 internal import Sealing
 internal import Settings
 
@@ -57,33 +56,17 @@ extension ArchiveWriter {
         return state
     }
 
-    func warnIfPlainByMistake() async {
-        guard archive.keys == nil else { return }
-        let fact: String
-        do throws(CommandFailure) {
-            guard let sign = try await signOfSecrecy() else { return }
-            fact = "although \(sign)"
-        } catch {
-            fact = "and it is unknown whether it should be: \(error.diagnosis?.fact ?? "")"
-        }
-        log(
-            "warning", "archive_not_encrypted", "the archive is not encrypted, \(fact)",
-            ["try": "--archive-key-file FILE   # in a new place; then delete this archive"])
-    }
-
-    private func signOfSecrecy() async throws(CommandFailure) -> String? {
-        let server = try connect()
-        // The role `backup` may not read the status, so the check for tokens comes first.
-        if try await server.limitsOfWriter() != nil { return "the cluster requires tokens" }
-        let status = try await server.patiently { () async throws(CommandFailure) in
-            try await server.call("GET", server.target("status")).body
-        }
-        let store = try AnswerObject(status, of: server.origin).object("store")
-        if store?.text("encryption_key_id") != nil { return "the store at \(server.origin) is" }
+    /// Refuses to write without a key if the data is encrypted elsewhere.
+    func checkEncryption() async throws(CommandFailure) {
+        guard archive.keys == nil, !isPlainOnPurpose else { return }
+        let option = "--archive-key-file"
+        try await connect().requirePlainStore(keyOption: option)
         let sealed = try await BlockingCall.run { [archive] () throws(CommandFailure) in
             try archive.encryptedCluster()
         }
-        return sealed.map { "that of the cluster \($0) in the same place is" }
+        guard let sealed else { return }
+        let sign = "that of the cluster \(sealed) in the same place is"
+        throw .plainCopy(although: sign, keyOption: option)
     }
 }
 

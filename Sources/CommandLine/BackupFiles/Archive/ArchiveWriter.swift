@@ -19,6 +19,8 @@ package final class ArchiveWriter: Sendable {
     let progress = Mutex<ArchiveProgress?>(nil)
     let connection: ConnectionOptions
     let keyFile: ArchiveKeyFile?
+    /// Whether the user wants an archive without encryption, whatever the cluster does.
+    let isPlainOnPurpose: Bool
     let pace = Mutex(BackupPace())
     /// The spaces whose backups need an answer to a request, and do not only read a stream.
     let askingBackups = Mutex<Set<KeySpace>>([])
@@ -43,9 +45,12 @@ package final class ArchiveWriter: Sendable {
 
     package init(
         _ location: String, _ options: ArchiveOptions, schedule: ArchiveSchedule,
-        connection: ConnectionOptions
+        isPlainOnPurpose: Bool, connection: ConnectionOptions
     ) throws(CommandFailure) {
         let archive = try options.open(location, toWrite: true)
+        try refuseIgnored(
+            ["--plain": isPlainOnPurpose && archive.keys != nil], "beside the archive's key file")
+        self.isPlainOnPurpose = isPlainOnPurpose
         (self.archive, self.schedule, self.connection) = (archive, schedule, connection)
         keyFile = ArchiveKeyFile(options, of: archive)
     }
@@ -64,10 +69,6 @@ package final class ArchiveWriter: Sendable {
         var follower = ArchiveFollower(self, server: server, reportsToNode: true)
         for space in KeySpace.allCases { Task { await self.keepBackups(of: space) } }
         Task { await self.keepPruning() }
-        Task {
-            while self.current == nil, !self.isStopping { await self.wait() }
-            if !self.isStopping { await self.warnIfPlainByMistake() }
-        }
         // The commits go first, because the raw keys may need more time than a stop has.
         guard try await follower.run(), let known = current, known.isRestorable else {
             endUnfinished()

@@ -16,6 +16,12 @@ package protocol BackupSource: AnyObject {
     func progress(_ verb: String, _ done: Int) -> String
 }
 
+/// The first line of a backup, as a node reads it and as the commands do.
+package struct BackupBeginning {
+    package let header: BackupHeader
+    package let line: FirstLine
+}
+
 package final class BackupFile: BackupSource {
     package let path: String
     /// The size of a plain file, which can be read more than once; nil for a pipe.
@@ -23,15 +29,21 @@ package final class BackupFile: BackupSource {
     private let descriptor: Int32
     /// Where the backup begins. Standard input may be in the middle of a file.
     private let start: off_t
-    /// The bytes that `firstLine` has read, which are the next piece.
+    /// The bytes that `beginning` has read, which are the next piece.
     private var readAhead: Bytes?
+    private let key: BackupKey
+    /// nil until the first bytes have shown how the file is stored.
+    private var isSealed: Bool?
+    private var unsealer = SealedBackup.Reader()
 
     /// Large enough to make system calls cheap, and one window of the node.
     private static let pieceBytes = Limits.streamWindowBytes
 
+    static let adviceOnDamage = "use an unchanged copy of this backup"
+
     /// - Parameter path: `-` is standard input.
-    package init(_ path: String) throws(CommandFailure) {
-        self.path = path
+    package init(_ path: String, key: BackupKey) throws(CommandFailure) {
+        (self.path, self.key) = (path, key)
         descriptor = path == "-" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
         var status = stat()
         guard descriptor >= 0, fstat(descriptor, &status) == 0 else {
@@ -43,9 +55,11 @@ package final class BackupFile: BackupSource {
 
     deinit { close(descriptor) }
 
-    package static func all(_ paths: [String]) throws(CommandFailure) -> [BackupFile] {
+    package static func all(_ paths: [String], key: BackupKey) throws(CommandFailure)
+        -> [BackupFile]
+    {
         var files: [BackupFile] = []
-        for path in paths { files.append(try BackupFile(path)) }
+        for path in paths { files.append(try BackupFile(path, key: key)) }
         return files
     }
 
@@ -55,20 +69,43 @@ package final class BackupFile: BackupSource {
         path == "-" ? "standard input" : TextTable.printable(path)
     }
 
-    /// Looks at the first line without checking it. A pipe must not have been read before.
-    package func firstLine() throws(CommandFailure) -> FirstLine? {
+    /// Reads up to the first checksum, which covers the first line. These bytes are read again.
+    package func beginning() throws(CommandFailure) -> BackupBeginning {
         try rewind()
         var bytes = Bytes()
-        while bytes.count < Limits.backupLineBytes, let piece = try nextPiece() {
+        let header = try check { reader, piece in
             bytes += piece
-            if piece.contains(FirstLine.end) { break }
+            return reader.checked.header != nil
+        }.header
+        readAhead = bytes
+        guard let line = FirstLine(of: bytes) else {
+            throw refusal(.backupInvalid, "Line 1 is not JSON.", advice: Self.adviceOnDamage)
         }
-        readAhead = bytes.isEmpty ? nil : bytes
-        return FirstLine(of: bytes)
+        return BackupBeginning(header: header, line: line)
     }
 
     package func nextPiece() throws(CommandFailure) -> Bytes? {
         if let piece = readAhead.take() { return piece }
+        if isSealed == nil {
+            var start = Bytes()
+            while start.count < SealedBackup.magic.count, let more = try readStored() {
+                start += more
+            }
+            isSealed = start.starts(with: SealedBackup.magic)
+            guard isSealed == true else { return start.isEmpty ? nil : start }
+            unsealer.input = Bytes(start.dropFirst(SealedBackup.magic.count))
+        }
+        guard isSealed == true else { return try readStored() }
+        if !unsealer.hasPiece, let more = try readStored() {
+            unsealer.input += more
+            // The caller decides how long it waits for the rest.
+            guard unsealer.hasPiece else { return [] }
+        }
+        guard !unsealer.input.isEmpty else { return nil }
+        return try unsealer.next(of: name, with: key.keys(toRead: name))
+    }
+
+    private func readStored() throws(CommandFailure) -> Bytes? {
         var piece = Bytes(repeating: 0, count: Self.pieceBytes)
         while true {
             let count = read(descriptor, &piece, piece.count)
@@ -80,19 +117,20 @@ package final class BackupFile: BackupSource {
     }
 
     package func isReadable(before deadline: ContinuousClock.Instant) -> Bool {
-        readAhead != nil || awaitReadiness(descriptor, POLLIN, until: deadline)
+        readAhead != nil || unsealer.hasPiece || awaitReadiness(descriptor, POLLIN, until: deadline)
     }
 
     /// Returns to the beginning of a plain file.
     package func rewind() throws(CommandFailure) {
         guard byteCount != nil else { return }
-        readAhead = nil
+        (readAhead, isSealed, unsealer) = (nil, nil, SealedBackup.Reader())
         if lseek(descriptor, start, SEEK_SET) < 0 { throw Self.failure(.last, path) }
     }
 
     /// How far a command is in this file.
     package func progress(_ verb: String, _ done: Int) -> String {
-        let share = byteCount.map { " (\(done * 100 / max($0, 1)) %)" } ?? ""
+        let total = isSealed == true ? nil : byteCount
+        let share = total.map { " (\(done * 100 / max($0, 1)) %)" } ?? ""
         return "\(name): \(ByteSize(bytes: done)) \(verb)\(share)"
     }
 
@@ -102,37 +140,27 @@ package final class BackupFile: BackupSource {
     package func verify() throws(CommandFailure) -> (header: BackupHeader, BackupReader.Progress) {
         var line = ProgressLine()
         defer { line.clear() }
-        return try check { reader in
+        return try check { reader, _ in
             line.show(progress("verified", reader.checked.byteCount))
             return false
         }
     }
 
-    /// Reads the file only up to its first checksum.
-    package func header() throws(CommandFailure) -> BackupHeader {
-        try check { $0.checked.header != nil }.header
-    }
-
+    /// - Parameter isEnough: gets the reader after each piece, and that piece.
     private func check(
-        until isEnough: (BackupReader) -> Bool
+        until isEnough: (BackupReader, Bytes) -> Bool
     ) throws(CommandFailure) -> (header: BackupHeader, BackupReader.Progress) {
         var reader = BackupReader()
-        while !isEnough(reader) {
+        while true {
             let piece = try nextPiece()
             do throws(Problem) {
-                guard let piece else {
-                    try reader.finish()
-                    break
-                }
-                reader.append(piece)
+                reader.append(piece ?? [])
                 while try reader.next() != nil {}
+                if piece == nil { try reader.finish() }
             } catch {
-                let filter = reader.wrapping?.filter
-                throw refusal(
-                    error.code, error.detail,
-                    advice: filter.map { "\($0) < \(shellQuoted(path)) | martlet verify -" }
-                        ?? "use another copy of this backup")
+                throw refusal(error.code, error.detail, advice: Self.adviceOnDamage)
             }
+            guard let piece, !isEnough(reader, piece) else { break }
         }
         return (reader.checked.header ?? BackupHeader(), reader.checked)
     }

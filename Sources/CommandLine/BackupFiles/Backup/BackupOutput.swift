@@ -15,6 +15,8 @@ package final class BackupOutput: BackupSink {
     /// The temporary name and the final one; nil for a pipe or a device.
     private var names: (part: String, whole: String)?
 
+    private static let elsewhere = "martlet backup FILE   # somewhere else"
+
     /// - Parameter path: `-` is standard output.
     package init(_ path: String) throws(CommandFailure) {
         file = OutputFile(path: path)
@@ -23,6 +25,13 @@ package final class BackupOutput: BackupSink {
         var status = stat()
         if path == "-" || path == "/dev/stdout" {
             descriptor = STDOUT_FILENO
+            // The shell has created the file under its umask. One of another user, or on a file
+            // system without modes, stays as it is.
+            if fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG,
+                fchmod(descriptor, status.st_mode & 0o700) != 0, errno != EPERM, errno != ENOTSUP
+            {
+                throw file.failure(.last, elsewhere: Self.elsewhere)
+            }
         } else if stat(path, &status) == 0, status.st_mode & S_IFMT != S_IFREG {
             descriptor = open(path, O_WRONLY | O_CLOEXEC | O_NOCTTY)
         } else {
@@ -75,6 +84,6 @@ package final class BackupOutput: BackupSink {
     }
 
     private func failure() -> CommandFailure {
-        file.failure(.last, elsewhere: "martlet backup FILE   # somewhere else")
+        file.failure(.last, elsewhere: Self.elsewhere)
     }
 }

@@ -32,7 +32,7 @@ struct ConfigurationRecorder {
             (timeline, newest, stored, download) = (known.timeline, nil, nil, nil)
         }
         let (cursor, backups) = (segment.content.cursor, known.newestEnds)
-        await refresh(for: segment.content, backups: backups)
+        await refresh(for: segment.content)
         guard let newest else { return segment.body }
         // New backups may replace lost objects, so the configuration is stored again with them.
         if let stored, cursor.version <= stored.until, stored.backups == backups {
@@ -49,14 +49,14 @@ struct ConfigurationRecorder {
         return mark.added(to: segment.body)
     }
 
-    private mutating func refresh(for segment: ChangeSegment, backups: [String]) async {
+    private mutating func refresh(for segment: ChangeSegment) async {
         guard newest?.checked ?? .zero < segment.cursor.version else { return }
         // Reads that time out must not keep a writer from catching up.
         if segment.hasMore, let failedAt, .now < failedAt + server.timeout { return }
         do throws(CommandFailure) {
             // One read serves all segments up to the present.
             let checked = segment.hasMore ? try await present() : segment.cursor.version
-            let tokens = writer.schedule.savesTokens ? try await tokens(backups: backups) : nil
+            let tokens = writer.schedule.savesTokens ? try await tokens() : nil
             var saved = try await SavedConfiguration(of: server)
             saved.indexes = try await SavedIndex.all(of: server)
             let content = ArchivedConfiguration(saved: saved, tokens: tokens)
@@ -70,7 +70,7 @@ struct ConfigurationRecorder {
                 writer.log(
                     "archive_configuration",
                     "changes of indexes, settings, quotas and tokens are not saved",
-                    error.aboutConfiguration)
+                    error)
             }
             failedAt = .now
         }
@@ -84,20 +84,16 @@ struct ConfigurationRecorder {
     /// A download is large and leaves an event, so it follows only a change. It is repeated once.
     /// History otherwise: (1) one node reports the new revision, (2) a load balancer sends the
     /// download to another that lacks it for a moment, (3) the change is never saved.
-    private mutating func tokens(backups: [String]) async throws(CommandFailure) -> [SavedToken] {
-        let stamp = try await stampOfTokens(backups: backups)
+    private mutating func tokens() async throws(CommandFailure) -> [SavedToken] {
+        let stamp = try await stampOfTokens()
         if let download, download.stamp == stamp, download.isConfirmed { return download.tokens }
         let tokens = try await KeylessBackup.tokens(of: server)
         download = (tokens, stamp, isConfirmed: download?.stamp == stamp)
         return tokens
     }
 
-    /// A text that changes with the tokens. Version 0.4.0 has no revision, and its listing does
-    /// not show a new secret, so there each backup also counts as a change.
-    private func stampOfTokens(backups: [String]) async throws(CommandFailure) -> String {
-        let page = try await server.document("tokens?limit=1")
-        if let revision = page.text("revision") { return revision }
-        let listed = try await server.listedTokens().map { AnswerValue.object($0.members).encoded }
-        return (listed + backups).joined()
+    /// A text that changes with the tokens.
+    private func stampOfTokens() async throws(CommandFailure) -> String {
+        try await server.document("tokens?limit=1").text("revision") ?? ""
     }
 }

@@ -7,11 +7,8 @@ package import CommandSupport
 internal import Terminal
 
 package struct FirstLine {
-    package let cluster: String?
     package let configuration: SavedConfiguration?
     package let indexes: [SavedIndex]
-    /// nil unless the tokens are saved.
-    package let tokenNames: [String]?
     /// nil if the backup lacks the raw keys.
     package let rawRange: KeyRange?
     /// nil if the backup lacks the versioned keys.
@@ -27,12 +24,9 @@ package struct FirstLine {
     init?(of start: Bytes) {
         let line: AnswerObject
         do { line = try AnswerObject(Bytes(start.prefix { $0 != Self.end })) } catch { return nil }
-        cluster = line.text("cluster")
         let indexes = SavedIndex.all(in: line.objects("indexes"))
         self.indexes = indexes
         configuration = line.object("configuration").map { .init(saved: $0, indexes: indexes) }
-        tokenNames =
-            line["tokens"] == nil ? nil : line.objects("tokens").compactMap { $0.text("name") }
         let range = KeyRange(
             start: Key(line.bytes("start") ?? []), end: line.bytes("end").map { Key($0) })
         rawRange = line["spaces"]?.encoded.contains("\"raw\"") == true ? range : nil
@@ -94,7 +88,7 @@ package final class ConfiguringSink: BackupSink {
     private let output: any BackupSink
     private var unwritten: SavedConfiguration?
 
-    package init(_ output: any BackupSink, adding configuration: SavedConfiguration?) {
+    package init(_ output: any BackupSink, adding configuration: SavedConfiguration) {
         (self.output, unwritten) = (output, configuration)
     }
 

@@ -20,6 +20,7 @@ package final class KeylessBackup: BackupSource {
     package init(like original: BackupHeader, name: String = "") {
         var header = original
         (header.spaces, header.range, header.since) = ([.raw], Self.range, nil)
+        header.needsTokens = false
         var (writer, bytes) = (BackupWriter(header), Bytes())
         writer.add(VersionedPage(), count: 0, end: nil)
         if case .part(let lines)? = writer.next() { bytes += lines }

@@ -125,13 +125,3 @@ extension AnswerValue {
         }
     }
 }
-
-extension CommandFailure {
-    /// A failed read of the configuration, with advice for the role `backup`.
-    package var aboutConfiguration: CommandFailure {
-        guard diagnosis?.code == ProblemCode.permissionDenied.rawValue else { return self }
-        var failure = self
-        failure.diagnosis?.advice = "upgrade the nodes to 0.5.0, or use a token of the role admin"
-        return failure
-    }
-}

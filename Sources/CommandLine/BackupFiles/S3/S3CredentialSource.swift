@@ -71,7 +71,7 @@ final class S3CredentialSource: Sendable {
         if first == UInt8(ascii: "[") {
             return try aws.provider(in: AWSFile(origin: origin, content: content))
         }
-        warnOfIgnored(
+        try refuseIgnored(
             ["--s3-profile": aws.chosenProfile != nil], "on a credentials file without profiles")
         if first == UInt8(ascii: "{") {
             return .key(try S3Credentials(json: content, origin: origin))

@@ -3,12 +3,10 @@
 /// Other requests must not have these fields. The server decrypts without being asked.
 internal import CommandSupport
 internal import Settings
-internal import Synchronization
 
-final class S3Encryption: Sendable {
+struct S3Encryption: Sendable {
     let fields: [String: String]
     private let method: String
-    private let hasWarned = Atomic(false)
 
     private static let methods = ["AES256", "aws:kms", "aws:kms:dsse"]
     private static let field = "x-amz-server-side-encryption"
@@ -33,14 +31,12 @@ final class S3Encryption: Sendable {
             .compactMapValues(\.self)
     }
 
-    /// Warns once, because some servers ignore the fields and store the object as it is.
-    func checkConfirmation(in response: S3Response) {
-        guard response.field(Self.field) != method, !hasWarned.exchange(true, ordering: .relaxed)
-        else { return }
-        let warning = Diagnosis(
-            .warning, "s3_encryption_unconfirmed",
-            "the server has stored an object without confirming its encryption with \(method)",
-            advice: "check the server's settings, or begin a new archive with --archive-key-file")
-        report(warning, format: .text)
+    /// Some servers ignore the fields, and store the object as it is.
+    func checkConfirmation(in response: S3Response) throws(CommandFailure) {
+        guard response.field(Self.field) != method else { return }
+        throw CommandFailure(
+            .configuration, "s3_encryption_unconfirmed",
+            "the server does not confirm that it encrypts objects with \(method)",
+            advice: "correct the server's settings, or use --archive-key-file in place of --s3-sse")
     }
 }

@@ -59,7 +59,7 @@ struct S3Options: ParsableArguments {
     func store(at path: String) throws(CommandFailure) -> S3Store {
         try refuseEmptyFlags()
         let aws = AWSEnvironment(chosenProfile: self[.s3Profile]?.nonEmpty)
-        let choice = chooseCredentials()
+        let choice = try chooseCredentials()
         try refuseEmptySettings(before: choice, aws: aws)
         let route = try route(for: choice, aws: aws)
         let region = try required(.s3Region, else: aws.region)
@@ -82,9 +82,9 @@ struct S3Options: ParsableArguments {
             "on a command that only reads the archive")
     }
 
-    func warnOfDirectory() {
-        warn(
-            of: flags.map(\.key), "for an archive in a directory of this machine",
+    func checkUnused() throws(CommandFailure) {
+        try checkIgnored(
+            flags.map(\.key), "for an archive in a directory of this machine",
             advice: "s3://BUCKET/PATH   # if the archive belongs in a bucket")
     }
 
@@ -111,17 +111,17 @@ struct S3Options: ParsableArguments {
         }
     }
 
-    private func chooseCredentials() -> S3CredentialSource.Choice {
+    private func chooseCredentials() throws(CommandFailure) -> S3CredentialSource.Choice {
         let file = self[.s3CredentialsFile]?.nonEmpty
         if let command = self[.s3CredentialProcess]?.nonEmpty,
             file == nil || layer(of: .s3CredentialProcess) < layer(of: .s3CredentialsFile)
         {
             let chosen = name(of: .s3CredentialProcess)
-            warn(of: [.s3CredentialsFile, .s3Profile], "on the credentials of \(chosen)")
+            try checkIgnored([.s3CredentialsFile, .s3Profile], "on the credentials of \(chosen)")
             return .process(command)
         }
         guard let file else { return .environment }
-        warn(of: [.s3CredentialProcess], "beside \(name(of: .s3CredentialsFile))")
+        try checkIgnored([.s3CredentialProcess], "beside \(name(of: .s3CredentialsFile))")
         return .file(file)
     }
 
@@ -146,7 +146,8 @@ struct S3Options: ParsableArguments {
                 advice: "--s3-ca FILE   # for a private authority")
         }
         if !route.endpoint.hasTLS, route.proxy?.hasTLS != true {
-            warn(of: [.s3CA], "with an http:// endpoint", advice: "--s3-endpoint https://HOST")
+            try checkIgnored(
+                [.s3CA], "with an http:// endpoint", advice: "--s3-endpoint https://HOST")
         }
         return route
     }
@@ -187,6 +188,16 @@ struct S3Options: ParsableArguments {
             "an archive in S3 needs \(setting.flag), which has no default",
             advice: "give \(setting.flag), \(setting.variable), or \(setting.rawValue) in "
                 + "martlet.toml")
+    }
+
+    /// Refuses flags, because the command would use another place, account or protection than they
+    /// name. Variables and the file only cause a warning, because they also serve other commands.
+    private func checkIgnored(
+        _ settings: [ClientSetting], _ circumstance: String, advice: String? = nil
+    ) throws(CommandFailure) {
+        let given = settings.filter { flag($0)?.nonEmpty != nil }
+        try refuseIgnored(given.map(\.flag), circumstance, advice: advice)
+        warn(of: settings, circumstance, advice: advice)
     }
 
     /// Warns of those settings that are given and not switched off.

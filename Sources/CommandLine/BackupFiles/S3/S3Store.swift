@@ -22,14 +22,22 @@ struct S3Store: ObjectStore {
     /// would otherwise cost a whole backup, or all that a restore has verified.
     private static let outageMax = Duration.seconds(60)
 
+    private static let trialName = "encryption-trial"
+
     func prepare() throws(CommandFailure) {
         _ = try page(["prefix": prefix, "max-keys": "1"])
+        guard encryption != nil else { return }
+        // An empty object shows whether the server encrypts, before it gets any data.
+        let trial = Result { () throws(CommandFailure) in try put(Self.trialName, []) }
+        if case .failure(let error) = trial, error.status != .configuration { throw error }
+        try delete(Self.trialName)
+        try trial.get()
     }
 
     func put(_ name: String, _ bytes: Bytes) throws(CommandFailure) {
         let fields = encryption?.fields ?? [:]
         let request = S3Request(method: "PUT", target: path(name), body: bytes, fields: fields)
-        if let response = try call(request) { encryption?.checkConfirmation(in: response) }
+        if let response = try call(request) { try encryption?.checkConfirmation(in: response) }
     }
 
     func get(_ name: String) throws(CommandFailure) -> Bytes? {

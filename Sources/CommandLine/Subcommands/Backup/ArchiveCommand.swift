@@ -109,8 +109,7 @@ struct ArchiveRunCommand: AsyncParsableCommand {
     var rawEvery: Duration?
     @Option(help: help("How far back the archive reaches. [7d]"), transform: period)
     var keep: Duration?
-    @Flag(help: "Also save the digests and rights of the tokens; needs an admin.")
-    var withTokens = false
+    @OptionGroup var protection: SavedProtection
     @OptionGroup var connection: ConnectionOptions
 
     private static func help(_ text: String) -> ArgumentHelp {
@@ -133,9 +132,10 @@ struct ArchiveRunCommand: AsyncParsableCommand {
         schedule.fullEvery = fullEvery ?? schedule.fullEvery
         schedule.rawEvery = rawEvery ?? schedule.rawEvery
         schedule.keep = keep ?? schedule.keep
-        schedule.savesTokens = withTokens
+        schedule.savesTokens = !protection.withoutTokens
         let writer = try ArchiveWriter(
-            place.location, place.options, schedule: schedule, connection: connection)
+            place.location, place.options, schedule: schedule,
+            isPlainOnPurpose: protection.plain, connection: connection)
         try CaughtSignals.begin(CaughtSignals.endings)
         runInBackground {
             _ = CaughtSignals.next()
@@ -158,15 +158,15 @@ struct ArchiveBackupCommand: AsyncParsableCommand {
     @OptionGroup var place: ArchivePlace
     @Flag(help: "Save only the raw keys and the new commits, unless the archive needs more.")
     var rawOnly = false
-    @Flag(help: "Also save the digests and rights of the tokens; needs an admin.")
-    var withTokens = false
+    @OptionGroup var protection: SavedProtection
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
         var schedule = ArchiveSchedule()
-        schedule.savesTokens = withTokens
+        schedule.savesTokens = !protection.withoutTokens
         let writer = try ArchiveWriter(
-            place.location, place.options, schedule: schedule, connection: connection)
+            place.location, place.options, schedule: schedule,
+            isPlainOnPurpose: protection.plain, connection: connection)
         printLine(try await writer.backUpNow(onlyRaw: rawOnly))
     }
 }

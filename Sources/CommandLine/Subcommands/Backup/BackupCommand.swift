@@ -10,6 +10,40 @@ internal import Replication
 internal import Settings
 internal import Terminal
 
+/// The options with which a backup or an archive lacks some protection of its cluster.
+struct SavedProtection: ParsableArguments {
+    @Flag(help: "Leave out the digests and rules of the tokens.") var withoutTokens = false
+    @Flag(help: "Save the digests and rules of the tokens, which is the default.")
+    var withTokens = false
+    @Flag(help: "Write without encryption, even if the cluster is encrypted.") var plain = false
+
+    func validate() throws {
+        if withTokens, withoutTokens {
+            throw ValidationError("Give --with-tokens or --without-tokens, and not both.")
+        }
+    }
+
+    var parameter: String { withTokens || withoutTokens ? "with_tokens=\(withTokens)" : "" }
+}
+
+struct BackupKeyOption: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "The keys of an encrypted backup, in the form of a store's key file. "
+                + "[MARTLET_ENCRYPTION_KEY_FILE, else the node's in MARTLET_CONFIG]",
+            valueName: "file"), completion: .file())
+    var encryptionKeyFile: String?
+
+    static let flag = SettingName.encryptionKeyFile.flag
+
+    var isGiven: Bool { encryptionKeyFile != nil }
+
+    func open() -> BackupKey {
+        let variable = environmentVariables()[SettingName.encryptionKeyFile.variable]
+        return BackupKey(encryptionKeyFile ?? variable)
+    }
+}
+
 struct BackupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup",
@@ -19,6 +53,7 @@ struct BackupCommand: AsyncParsableCommand {
 
               martlet backup monday.ndjson
               martlet backup tuesday.ndjson --since monday.ndjson
+              martlet backup monday.sealed --encryption-key-file store.key
               set -o pipefail; martlet backup | zstd > monday.ndjson.zst
             """)
 
@@ -40,8 +75,11 @@ struct BackupCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Begin with this key, or the next one.", valueName: "key"))
     var start: String?
     @Option(help: ArgumentHelp("End before this key.", valueName: "key")) var end: String?
-    @Flag(help: "Also save the digests and rights of the tokens; needs an admin.")
-    var withTokens = false
+    @Flag(
+        help: "Compress the backup. If the node has a key in MARTLET_CONFIG, encrypt it with that.")
+    var packed = false
+    @OptionGroup var key: BackupKeyOption
+    @OptionGroup var protection: SavedProtection
     @OptionGroup var moment: AnyMoment
     @OptionGroup var form: TextForm
     @OptionGroup var connection: ConnectionOptions
@@ -59,11 +97,12 @@ struct BackupCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let server = try connection.connect(to: .versioned)
+        try refuseIgnored(["--plain": protection.plain && key.isGiven], "beside a key file")
+        let (server, keys) = (try connection.connect(to: .versioned), key.open())
         var base: (file: BackupFile, header: BackupHeader)?
         if let since, UInt64(since) == nil || access(since, F_OK) == 0 {
-            let earlier = try BackupFile(since)
-            base = (earlier, try earlier.header())
+            let earlier = try BackupFile(since, key: keys)
+            base = (earlier, try earlier.beginning().header)
             if file != "-", let path = resolvedPath(file), path == resolvedPath(since) {
                 throw ValidationError("The backup would replace the file that it needs.")
             }
@@ -71,27 +110,39 @@ struct BackupCommand: AsyncParsableCommand {
         let query = try await [
             form.parameter("prefix", prefix), form.parameter("start", start),
             form.parameter("end", end), moment.parameter(at: server),
-            space.map { "space=\($0)" } ?? "", withTokens ? "with_tokens=true" : "",
+            space.map { "space=\($0)" } ?? "", protection.parameter,
             (base?.header.versionText ?? since).map { "since=\($0)" } ?? "",
         ]
         if let prefix { warnOfVariable(in: [try form.bytes(prefix, "the prefix")]) }
         let output = try BackupOutput(file)
         defer { output.discard() }
-        // The keys are worth saving even without the configuration.
-        var (configuration, obstacle) = (nil as SavedConfiguration?, nil as Diagnosis?)
-        do { configuration = try await SavedConfiguration(of: server) } catch {
-            obstacle = error.aboutConfiguration.diagnosis
+        let configuration = try await readCluster(at: server, keys)
+        var sink: any BackupSink = output
+        if packed || key.isGiven {
+            sink = try PackingSink(sink, key: protection.plain ? nil : keys)
         }
-        let sink = ConfiguringSink(output, adding: configuration)
+        sink = ConfiguringSink(sink, adding: configuration)
         var download = Download(server: server, query: query, base: base, output: sink)
         let saved = try await download.run()
         try output.complete()
-        if let obstacle {
-            let fact = "the backup lacks the quotas and most settings: \(obstacle.fact)"
-            report(Diagnosis(.warning, "not_saved", fact, advice: obstacle.advice), format: .text)
-        }
         guard StandardStream.isInteractive(STDERR_FILENO), let header = saved.header else { return }
         writeAll(Bytes((header.summary(saved) + "\n").utf8), to: STDERR_FILENO)
+    }
+
+    /// Reads the configuration, and refuses a packed backup that would lack the store's encryption.
+    private func readCluster(
+        at server: NodeClient, _ keys: BackupKey
+    ) async throws(CommandFailure) -> SavedConfiguration {
+        let lacksKey = packed && !protection.plain ? try keys.path() == nil : false
+        var outage = Outage(of: .transfer, at: server)
+        while true {
+            do throws(CommandFailure) {
+                if lacksKey { try await server.requirePlainStore(keyOption: BackupKeyOption.flag) }
+                return try await SavedConfiguration(of: server)
+            } catch {
+                try await outage.wait(after: error)
+            }
+        }
     }
 }
 
@@ -109,10 +160,11 @@ struct VerifyCommand: ParsableCommand {
             "A backup, and the incremental ones that follow it. - is standard input.",
             valueName: "file"), completion: .file())
     var files: [String]
+    @OptionGroup var key: BackupKeyOption
 
     func run() throws {
         var earlier: (file: BackupFile, header: BackupHeader)?
-        for file in try BackupFile.all(files) {
+        for file in try BackupFile.all(files, key: key.open()) {
             let (header, progress) = try file.verify()
             if let earlier { try file.check(header, follows: earlier) }
             printLine("\(file.name): \(header.summary(progress))")

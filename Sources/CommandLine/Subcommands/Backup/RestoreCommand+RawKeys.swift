@@ -1,9 +1,11 @@
-/// The warning before `--replace` changes raw keys. They have no history, so the change has no
-/// undo. An archive even lacks the raw keys that were written between their backup and the moment.
+/// The check before `--replace` changes raw keys. They have no history, so the change has no undo.
+/// An archive even lacks the raw keys that were written between their backup and the moment, so it
+/// replaces them only with `--space raw`.
 internal import API
 internal import BackupFiles
 internal import Base
 internal import CommandSupport
+internal import Replication
 internal import Settings
 internal import Terminal
 
@@ -15,16 +17,15 @@ extension RestoreCommand {
 
     /// - Parameter export: the export of an archive, whose raw keys are compared with the cluster's
     ///   first. A file is not compared, because its raw keys lie behind all other keys.
-    func warnOfReplacedRawKeys(
+    func checkReplacedRawKeys(
         by backup: FirstLine, _ export: ArchiveExport?, at server: NodeClient
     ) async throws(CommandFailure) {
         guard replace, let saved = rawRange(of: backup) else { return }
-        let start = Key(try form.bytes(prefix ?? "", "the prefix"))
-        let range = saved.intersection(KeyRange(prefix: start))
+        let range = saved.intersection(try self.range())
         guard !range.isEmpty else { return }
         var effect = "deletes or overwrites the raw keys that differ from their backup"
         do throws(CommandFailure) {
-            guard try await server.hasRawKeys(in: range) else { return }
+            guard try await server.hasKeys(in: range, of: .raw) else { return }
             if let export {
                 let counts = try await compareRawKeys(of: export, at: server)
                 let (deleted, reset) = (counts.count("deleted") ?? 0, counts.count("restored") ?? 0)
@@ -33,14 +34,18 @@ extension RestoreCommand {
                 effect += "backup of \(backup.rawTime ?? "")"
             }
         } catch {
-            // The first attempt of an unfinished restore has warned already.
+            // The first attempt of an unfinished restore has passed this check.
             guard error.diagnosis?.code != ProblemCode.restoring.rawValue else { return }
             effect += " (they could not be compared: \(error.diagnosis?.code ?? "failed"))"
         }
-        let warning = Diagnosis(
-            .warning, "raw_keys_replaced", TextTable.printable("--replace \(effect), without undo"),
-            advice: "--space kv   # leaves the raw keys as they are")
-        report(warning, format: .text)
+        let fact = TextTable.printable("--replace \(effect), without undo")
+        guard backup.rawTime == nil || space != nil || dryRun else {
+            throw CommandFailure(
+                .usage, "raw_keys_replaced", "\(fact); nothing was written",
+                advice: "--space kv   # leaves the raw keys as they are; --space raw resets them")
+        }
+        let advice = "--space kv   # leaves the raw keys as they are"
+        report(Diagnosis(.warning, "raw_keys_replaced", fact, advice: advice), format: .text)
     }
 
     private func compareRawKeys(
@@ -54,18 +59,5 @@ extension RestoreCommand {
             query: ["dry_run=true", try form.parameter("prefix", prefix)], opensRange: false,
             server: server, json: false, start: [])
         return try AnswerObject(await transfer.run(&outage), of: server.origin)
-    }
-}
-
-extension NodeClient {
-    fileprivate func hasRawKeys(in range: KeyRange) async throws(CommandFailure) -> Bool {
-        var route = "raw/scan?limit=1&keys_only=true"
-        for case (let name, let key?) in [("start", range.start), ("end", range.end)]
-        where key != .least {
-            route += "&\(name)_base64="
-            route += String(decoding: Base64.encodeForURL(key.bytes), as: UTF8.self)
-        }
-        let page = try await document(route)
-        return !page.objects("entries").isEmpty || page["next_cursor"] != nil
     }
 }

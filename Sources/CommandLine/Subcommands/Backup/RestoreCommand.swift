@@ -10,6 +10,7 @@ internal import MartletClient
 internal import Replication
 internal import Settings
 internal import Terminal
+internal import Transactions
 
 struct RestoreCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -19,12 +20,12 @@ struct RestoreCommand: AsyncParsableCommand {
             Other clients cannot use the range until the restore is complete. If it is
             interrupted, the range stays closed, and the same command continues it.
             The command ends once the unique indexes of the backup are enforced.
+            A new, empty cluster also gets the tokens, the settings and the quotas.
 
               martlet restore monday.ndjson tuesday.ndjson
               martlet restore monday.ndjson --prefix users/ --replace
               zstd -dc monday.ndjson.zst | martlet restore -
               martlet restore --archive /mnt/shop --at 2027-01-05T14:02:00Z
-              martlet restore --archive /mnt/shop --with-configuration --with-tokens
               martlet restore --list
             """)
 
@@ -49,11 +50,17 @@ struct RestoreCommand: AsyncParsableCommand {
     @Flag(help: "Keep the range closed, because another incremental backup follows.")
     var more = false
     @Flag(help: "Also restore history_seconds.") var withSettings = false
-    @Flag(help: "Also restore all settings and the quotas.") var withConfiguration = false
+    @Flag(help: "Restore all settings and the quotas, even into a cluster in use.")
+    var withConfiguration = false
+    @Flag(help: "Leave the settings and quotas of a new cluster as they are.")
+    var withoutConfiguration = false
     @Flag(help: "Change no keys: only add what an earlier restore has left out.")
     var withoutKeys = false
-    @Flag(help: "Also add the tokens of the last file, even those that were revoked since.")
+    @Flag(help: "Add the tokens even to a cluster in use, also those that were revoked since.")
     var withTokens = false
+    @Flag(help: "Add no tokens to a new cluster.") var withoutTokens = false
+    @Flag(help: "In a cluster without tokens, let every client use keys that needed a token.")
+    var open = false
     @Flag(help: "Accept a backup that is newer than the cluster's clock.") var ignoreClock = false
     @Flag(help: "List the unfinished restores.") var list = false
     @Option(
@@ -62,6 +69,7 @@ struct RestoreCommand: AsyncParsableCommand {
     @Flag(help: "Print the node's answers as JSON.") var json = false
     @OptionGroup var moment: ArchiveMoment
     @OptionGroup var access: ArchiveOptions
+    @OptionGroup var key: BackupKeyOption
     @OptionGroup var form: TextForm
     @OptionGroup var connection: ConnectionOptions
 
@@ -86,29 +94,44 @@ struct RestoreCommand: AsyncParsableCommand {
             throw ValidationError(
                 "--with-configuration and --without-keys are for the last file. Leave out --more.")
         }
+        if withTokens, withoutTokens || open {
+            throw ValidationError("--with-tokens contradicts --without-tokens and --open.")
+        }
+        if withConfiguration, withoutConfiguration {
+            throw ValidationError("--with-configuration contradicts --without-configuration.")
+        }
     }
 
-    private func warnOfIgnoredOptions() {
-        let ofKeys: KeyValuePairs = [
-            "--replace": replace, "--prefix": prefix != nil, "--space": space != nil,
-            "--more": more, "--ignore-clock": ignoreClock,
-        ]
-        if withoutKeys { warnOfIgnored(ofKeys, "with --without-keys") }
-        if archive == nil, let warning = Diagnosis.ignored(access.givenFlags, "without --archive") {
-            report(warning, format: .text)
+    /// The keys that the options choose.
+    func range() throws(CommandFailure) -> KeyRange {
+        KeyRange(prefix: Key(try form.bytes(prefix ?? "", "the prefix")))
+    }
+
+    func restores(_ keys: KeySpace) -> Bool { space == nil || space == keys.rawValue }
+
+    private func checkIgnoredOptions() throws(CommandFailure) {
+        // Advice adds --without-keys to a command that has these, and they only permit something.
+        if withoutKeys {
+            warnOfIgnored(
+                ["--replace": replace, "--ignore-clock": ignoreClock], "with --without-keys")
         }
+        if archive == nil { try refuseIgnored(access.givenFlags, "without --archive") }
+        try refuseIgnored(
+            [BackupKeyOption.flag: key.isGiven && archive != nil], "on an archive",
+            advice: "--archive-key-file FILE")
         guard list || abandon != nil else { return }
-        let circumstance = list ? "with --list" : "with --abandon"
-        warnOfIgnored(ofKeys, circumstance)
-        warnOfIgnored(
+        try refuseIgnored(
             [
-                "--with-settings": withSettings, "--with-configuration": withConfiguration,
-                "--with-tokens": withTokens, "--without-keys": withoutKeys,
-            ], circumstance)
+                "--replace": replace, "--prefix": prefix != nil, "--space": space != nil,
+                "--more": more, "--ignore-clock": ignoreClock, "--with-settings": withSettings,
+                "--with-configuration": withConfiguration, "--with-tokens": withTokens,
+                "--without-keys": withoutKeys, "--without-tokens": withoutTokens, "--open": open,
+                "--without-configuration": withoutConfiguration, BackupKeyOption.flag: key.isGiven,
+            ], list ? "with --list" : "with --abandon")
     }
 
     func run() async throws {
-        warnOfIgnoredOptions()
+        try checkIgnoredOptions()
         let server = try connection.connect(to: .versioned)
         if list { return try await listRestores(at: server) }
         if let abandon {
@@ -117,26 +140,25 @@ struct RestoreCommand: AsyncParsableCommand {
             return json ? emit(answer.body) : printLine("restore \(abandon) is abandoned")
         }
         if let archive { return try await restore(access.open(archive), at: server) }
-        let sources = try BackupFile.all(files)
+        try await restore(BackupFile.all(files, key: key.open()), at: server)
+    }
+
+    private func restore(_ sources: [BackupFile], at given: NodeClient) async throws {
         let headers = try verify(sources)
-        if withTokens, case let last?? = headers.last, last.tokens == nil {
-            throw ValidationError("The last file has no tokens. Leave out --with-tokens.")
-        }
-        if withConfiguration, let last = sources.last, last.byteCount != nil {
-            try requireConfiguration(in: last.firstLine())
-        }
+        let (first, last) = (try sources[0].beginning(), try sources[sources.count - 1].beginning())
+        let plan = try await plan(first: first.header, last: last, at: given)
+        try await checkReplacedRawKeys(by: first.line, nil, at: given)
+        let server = try await plan.protect(given)
         var outage = Outage(of: .transfer, at: server)
         for (index, file) in sources.enumerated() {
             let isLast = index + 1 == sources.count
             guard isLast || !withoutKeys else { continue }
-            let line = try file.firstLine()
-            if index == 0, let line { try await warnOfReplacedRawKeys(by: line, nil, at: server) }
             let header = try headers[index] ?? (withoutKeys ? file.verify().header : nil)
-            var transfer = try transfer(of: file, header, isLast: isLast, to: server)
-            let ending = try await ending(for: isLast ? line : nil, of: transfer)
+            var transfer = try transfer(of: file, header, isLast: isLast, by: plan, to: server)
             emit(try await result(transfer.run(&outage), of: file, from: server))
-            try await ending?.run()
         }
+        guard !more else { return }
+        try await RestoreEnding(command: self, plan: plan, server: server, pinnedMoment: nil).run()
     }
 
     /// The space whose objects in an archive the command can do without. The raw backup also has
@@ -146,66 +168,79 @@ struct RestoreCommand: AsyncParsableCommand {
         return space == "raw" && !withTokens && !withConfiguration ? .versioned : nil
     }
 
-    private func restore(_ archive: Archive, at server: NodeClient) async throws {
+    private func restore(_ archive: Archive, at given: NodeClient) async throws {
         // The verification may take hours, so a wrong address or token has to show before it.
-        _ = try await server.call("GET", server.target("restores"), json: json)
-        let needsObject = withTokens || withConfiguration
+        _ = try await given.call("GET", given.target("restores"), json: json)
         let (result, ending, configuration) = try await moment.withExport(
             of: archive, spare: spareSpace
         ) { export in
-            if needsObject, var damage = export.configuration.damage {
-                damage.diagnosis?.advice? +=
-                    ", or restore only the keys, and then an earlier --at with --without-keys"
-                throw damage
-            }
-            if withTokens, export.header.tokens == nil {
-                throw ValidationError("This moment has no tokens. Leave out --with-tokens.")
-            }
+            let beginning = export.beginning
+            if withTokens || withConfiguration { try requireIntactConfiguration(of: export) }
+            let plan = try await plan(first: beginning.header, last: beginning, at: given)
+            if plan.completesNewCluster { try requireIntactConfiguration(of: export) }
             // A later command would choose another moment, and a kill leaves no time to say so.
             let pinned = "--at \(export.header.versionText)"
             let advice = dryRun ? "" : "\nafter an interruption, repeat this command with \(pinned)"
+            try await checkReplacedRawKeys(by: beginning.line, export, at: given)
             if !withoutKeys { writeLine(export.times + advice, to: STDERR_FILENO) }
-            let line = export.firstLine
-            if let line { try await warnOfReplacedRawKeys(by: line, export, at: server) }
+            let server = try await plan.protect(given)
             var outage = Outage(of: .transfer, at: server)
-            var transfer = try transfer(of: export, export.header, isLast: true, to: server)
+            var transfer = try transfer(
+                of: export, export.header, isLast: true, by: plan, to: server)
             transfer.pinnedMoment = pinned
-            let ending = try await self.ending(for: line, of: transfer)
             let result = try await self.result(transfer.run(&outage), of: export, from: server)
+            let ending = RestoreEnding(
+                command: self, plan: plan, server: server, pinnedMoment: pinned)
             return (result, ending, export.configuration)
         }
         emit(result)
-        try await ending?.run()
-        if needsObject { configuration.reportDoubts() }
+        if !more { try await ending.run() }
+        if ending.plan.configures || ending.plan.tokenStep != .none { configuration.reportDoubts() }
     }
 
-    /// - Parameter line: the first line of the last file; nil for the others.
-    private func ending(
-        for line: FirstLine?, of transfer: RestoreTransfer
-    ) async throws -> RestoreEnding? {
-        guard let line, !more else { return nil }
-        try requireConfiguration(in: line)
-        return await RestoreEnding(
-            of: self, line, at: transfer.server, pinnedMoment: transfer.pinnedMoment)
+    private func requireIntactConfiguration(of export: ArchiveExport) throws(CommandFailure) {
+        guard var damage = export.configuration.damage else { return }
+        damage.diagnosis?.advice? +=
+            ", or restore only the keys with --without-tokens --without-configuration, and then "
+            + "the rest from an earlier --at with --without-keys"
+        throw damage
     }
 
-    private func requireConfiguration(in line: FirstLine?) throws {
-        guard withConfiguration, line?.configuration == nil else { return }
-        throw ValidationError(
-            "This backup has no configuration. Use --with-settings instead of "
-                + "--with-configuration.")
+    /// Makes all checks that need no write.
+    private func plan(
+        first: BackupHeader, last: BackupBeginning, at server: NodeClient
+    ) async throws -> RestorePlan {
+        if withTokens, last.header.tokens == nil {
+            throw ValidationError("This backup has no tokens. Leave out --with-tokens.")
+        }
+        if withConfiguration, last.line.configuration == nil {
+            throw ValidationError(
+                "This backup has no configuration. Use --with-settings instead of "
+                    + "--with-configuration.")
+        }
+        var outage = Outage(of: .transfer, at: server)
+        while true {
+            do throws(CommandFailure) {
+                return try await RestorePlan(of: self, first: first, last: last, at: server)
+            } catch {
+                try await outage.wait(after: error)
+            }
+        }
     }
 
     private func transfer(
-        of file: any BackupSource, _ header: BackupHeader?, isLast: Bool, to server: NodeClient
+        of file: any BackupSource, _ header: BackupHeader?, isLast: Bool, by plan: RestorePlan,
+        to server: NodeClient
     ) throws(CommandFailure) -> RestoreTransfer {
-        let keyless = withoutKeys ? header.map { KeylessBackup(like: $0, name: file.name) } : nil
+        var carried = withoutKeys ? header : nil
+        if plan.tokenStep == .none { carried?.tokens = nil }
+        let keyless = carried.map { KeylessBackup(like: $0, name: file.name) }
         // Without keys, a repetition can overwrite nothing.
         return RestoreTransfer(
             file: keyless ?? file, header: keyless?.header ?? header,
-            query: try query(isLast: isLast),
+            query: try query(isLast: isLast, by: plan),
             opensRange: isLast && !more && !dryRun && !withoutKeys, server: server, json: json,
-            start: withoutKeys ? [] : try form.bytes(prefix ?? "", "the prefix"))
+            start: withoutKeys ? [] : try range().start.bytes)
     }
 
     /// What is printed for the node's answer.
@@ -229,10 +264,13 @@ struct RestoreCommand: AsyncParsableCommand {
         return headers
     }
 
-    private func query(isLast: Bool) throws(CommandFailure) -> [String] {
+    private func query(isLast: Bool, by plan: RestorePlan) throws(CommandFailure) -> [String] {
+        // A backup without a configuration still has `history_seconds`.
+        let needsSettings = plan.configures && plan.backup.line.configuration == nil
         let flags = [
             ("replace", replace), ("more", more || !isLast), ("dry_run", dryRun),
-            ("with_settings", withSettings), ("with_tokens", withTokens && isLast),
+            ("with_settings", withSettings || needsSettings), ("open", plan.opensKeys),
+            ("with_tokens", plan.tokenStep == .withLastFile && isLast && !dryRun),
             ("ignore_clock", ignoreClock || withoutKeys),
         ]
         let keys = [try form.parameter("prefix", prefix), space.map { "space=\($0)" } ?? ""]

@@ -1,5 +1,5 @@
 /// What follows the keys of a restore: the indexes, settings and quotas, and a warning for
-/// everything that the cluster still lacks.
+/// everything that the backup lacks or the user has not asked for.
 ///
 /// The configuration comes last. Otherwise a refused restore would change the cluster, and a quota
 /// that was exceeded at the time of the backup would refuse its own keys.
@@ -10,42 +10,34 @@ internal import CommandSupport
 internal import HTTPCore
 internal import Settings
 internal import Terminal
-internal import TokenRules
 
 struct RestoreEnding {
-    private let command: RestoreCommand
-    private let server: NodeClient
-    private let backup: FirstLine
+    let command: RestoreCommand
+    let plan: RestorePlan
+    let server: NodeClient
     /// For an archive: the option with which another command chooses the same moment.
-    private let pinnedMoment: String?
-    /// The cluster's tokens before the restore added any.
-    private var namesInUse: Result<Set<String>, CommandFailure> = .success([])
+    let pinnedMoment: String?
 
-    /// Must be called before the last file is sent, to see the tokens from before the restore.
-    init(
-        of command: RestoreCommand, _ backup: FirstLine, at server: NodeClient,
-        pinnedMoment: String?
-    ) async {
-        (self.command, self.backup, self.server) = (command, backup, server)
-        self.pinnedMoment = pinnedMoment
-        guard command.withTokens else { return }
-        do { namesInUse = .success(try await tokenNames()) } catch { namesInUse = .failure(error) }
-    }
+    private var backup: FirstLine { plan.backup.line }
 
-    /// Fails only for the indexes or a requested configuration, because the keys are restored.
+    /// Fails only for the indexes or the configuration, because the keys are restored.
     func run() async throws(CommandFailure) {
         var failure: CommandFailure?
-        var unfinished = command.withConfiguration ? "indexes, settings and quotas" : "indexes"
+        var unfinished = plan.configures ? "indexes, settings and quotas" : "indexes"
+        var refusals: [String] = []
         do throws(CommandFailure) {
-            let uniqueNames = try await declareIndexes()
+            let uniqueNames = try await declareIndexes(&refusals)
             unfinished = "settings and quotas"
-            if command.withConfiguration, let saved = backup.configuration {
-                try await apply(saved)
+            if plan.configures, let saved = backup.configuration {
+                try await apply(saved, &refusals)
             }
             unfinished = "indexes"
             for name in uniqueNames where !command.dryRun { try await awaitEnforcement(of: name) }
         } catch {
             failure = error
+            let cause = error.diagnosis?.fact ?? ""
+            failure?.diagnosis?.fact = "only the \(unfinished) are unfinished: \(cause)"
+            failure?.diagnosis?.advice = repetition(with: nil)
         }
         if command.rawRange(of: backup) != nil, let raw = backup.rawTime, let time = backup.time {
             warn(
@@ -59,36 +51,33 @@ struct RestoreEnding {
                 advice: server.command("index list", because: "and declare the missing ones"))
         }
         do throws(CommandFailure) {
-            let stores = try await server.document("stores")
-            let isForeign = stores.text("cluster_id") != backup.cluster
-            try await reportTokens(isForeign: isForeign)
-            if !command.withConfiguration { try await reportConfiguration(isForeign: isForeign) }
+            try await reportTokens()
+            try await reportConfiguration()
         } catch {
             warn(
                 "tokens, settings or quotas may be left out: \(error.diagnosis?.fact ?? "")",
                 advice: repetition(with: "--dry-run"))
         }
-        guard var failure else { return }
-        let cause = failure.diagnosis?.fact ?? ""
-        failure.diagnosis?.fact = "only the \(unfinished) are unfinished: \(cause)"
-        failure.diagnosis?.advice = repetition(with: nil)
-        throw failure
+        if let failure { throw failure }
+        guard !refusals.isEmpty else { return }
+        throw CommandFailure(
+            .dataWrong, "not_restored",
+            TextTable.printable("all is restored except \(refusals.joined(separator: "; "))"),
+            advice: "correct that, and " + repetition(with: nil))
     }
 
     // MARK: Indexes
 
     private func ofRestoredKeys(_ indexes: [SavedIndex]) throws(CommandFailure) -> [SavedIndex] {
-        guard !command.withoutKeys else { return indexes }
         guard command.space != "raw", let saved = backup.versionedRange else { return [] }
-        let prefix = Key(try command.form.bytes(command.prefix ?? "", "the prefix"))
-        return indexes.filter {
-            !$0.keys.intersection(saved).intersection(KeyRange(prefix: prefix)).isEmpty
-        }
+        let restored = saved.intersection(try command.range())
+        return indexes.filter { !$0.keys.intersection(restored).isEmpty }
     }
 
     /// Indexes are restored without an option, because an application may rely on a unique one.
     /// - Returns: the names of the unique indexes, also of those from an interrupted command.
-    private func declareIndexes() async throws(CommandFailure) -> [String] {
+    private func declareIndexes(_ refusals: inout [String]) async throws(CommandFailure) -> [String]
+    {
         let saved = try ofRestoredKeys(backup.indexes)
         guard !saved.isEmpty else { return [] }
         let present = try await outlastingElections { () async throws(CommandFailure) in
@@ -98,7 +87,15 @@ struct RestoreEnding {
         // The repeated declaration of a unique index checks it again if it is violated.
         for index in saved where index.isUnique || !present.contains(index) {
             let route = "indexes/\(percentEncoded(index.item.name))"
-            guard try await set("index", index.item, "PUT", route, index.item.json) else {
+            if let refusal = try await set("index", index.item, "PUT", route, index.item.json) {
+                if !plan.isForeign, present.contains(where: { $0.item.name == index.item.name }) {
+                    // The cluster's own definition is newer than that of its backup.
+                    warn(
+                        "the present definition stays in place of \(refusal)",
+                        advice: server.indexesAdvice)
+                } else {
+                    refusals.append(refusal)
+                }
                 continue
             }
             if !present.contains(index) { count += 1 }
@@ -127,7 +124,9 @@ struct RestoreEnding {
 
     /// Sends each setting and quota in its own request, so that a refused one, such as a
     /// `leader_zone` without stores, blocks no other.
-    private func apply(_ saved: SavedConfiguration) async throws(CommandFailure) {
+    private func apply(_ saved: SavedConfiguration, _ refusals: inout [String])
+        async throws(CommandFailure)
+    {
         let present = try await outlastingElections { () async throws(CommandFailure) in
             try await SavedConfiguration(of: server)
         }
@@ -135,12 +134,15 @@ struct RestoreEnding {
         for setting in saved.settings(missingFrom: present) {
             var body = JSONObject()
             body.addRaw(setting.name, setting.json)
-            if try await set("setting", setting, "PATCH", "settings", body.text) { settings += 1 }
+            let refusal = try await set("setting", setting, "PATCH", "settings", body.text)
+            if let refusal { refusals.append(refusal) } else { settings += 1 }
         }
         for quota in saved.quotas(missingFrom: present) {
             let route = "quotas/\(percentEncoded(quota.name))"
-            if try await set("quota", quota, "PUT", route, quota.json) { quotas += 1 }
+            let refusal = try await set("quota", quota, "PUT", route, quota.json)
+            if let refusal { refusals.append(refusal) } else { quotas += 1 }
         }
+        guard command.withConfiguration || settings + quotas > 0 else { return }
         var result = JSONObject()
         result.add("restored_settings", settings)
         result.add("restored_quotas", quotas)
@@ -149,13 +151,13 @@ struct RestoreEnding {
         printLine(command.json ? result.text : "\(counts) \(verb)")
     }
 
-    /// - Returns: false if this cluster cannot have the item.
+    /// - Returns: the item and the reason if this cluster cannot have it.
     private func set(
         _ kind: String, _ item: SavedConfiguration.Item, _ method: String, _ route: String,
         _ body: String
-    ) async throws(CommandFailure) -> Bool {
-        guard !command.dryRun else { return true }
-        return try await outlastingElections { () async throws(CommandFailure) -> Bool in
+    ) async throws(CommandFailure) -> String? {
+        guard !command.dryRun else { return nil }
+        return try await outlastingElections { () async throws(CommandFailure) -> String? in
             let response = try await server.exchange(
                 method, server.target(route),
                 headers: [ClientHeader("content-type", "application/json")],
@@ -164,12 +166,9 @@ struct RestoreEnding {
             let isOutdated = problem.code == ProblemCode.storeOutdated.rawValue
             guard isOutdated || [400, 404, 409, 413].contains(response.status) else {
                 _ = try server.success(response, changes: .unnamed)
-                return true
+                return nil
             }
-            warn(
-                "the \(kind) \(item.name)=\(item.json) is left out: \(problem.detail ?? "")",
-                advice: "correct that, and " + repetition(with: nil))
-            return false
+            return "the \(kind) \(item.name)=\(item.json): \(problem.detail ?? "")"
         }
     }
 
@@ -188,13 +187,14 @@ struct RestoreEnding {
         }
     }
 
-    private func reportConfiguration(isForeign: Bool) async throws(CommandFailure) {
+    private func reportConfiguration() async throws(CommandFailure) {
         guard let saved = backup.configuration else {
-            guard isForeign else { return }
+            guard plan.isForeign, !command.withoutConfiguration else { return }
             return warn(
                 "the quotas and most settings are left out, because the backup lacks them",
                 advice: server.command("settings", because: "and martlet quota set"))
         }
+        guard !plan.configures, !command.withoutConfiguration else { return }
         let present = try await SavedConfiguration(of: server)
         let settings = saved.settings(missingFrom: present).map { "\($0.name)=\($0.json)" }
         let advice = repetition(with: "--with-configuration")
@@ -204,48 +204,42 @@ struct RestoreEnding {
 
     // MARK: Tokens
 
-    private func tokenNames() async throws(CommandFailure) -> Set<String> {
-        Set(try await server.listedTokens().compactMap { $0.text("name") })
-    }
-
-    private func reportTokens(isForeign: Bool) async throws(CommandFailure) {
-        let neededTokens =
-            backup.configuration?.needsTokens
-            ?? backup.tokenNames?.contains { $0 != Token.anonymousName }
-        if neededTokens == true,
-            try await server.document("tokens?limit=1").flag("enforced") == false
-        {
-            let fact =
-                "tokens protected these keys, but here every client may read and write them"
-            let advice = server.command("token create rescue --role admin --file rescue.token")
-            report(Diagnosis(.warning, "no_tokens", fact, advice: advice), format: .text)
-        }
-        guard let saved = backup.tokenNames else {
-            guard isForeign, neededTokens != false else { return }
+    private func reportTokens() async throws(CommandFailure) {
+        guard !command.withoutTokens, !plan.opensKeys else { return }
+        guard let saved = plan.backup.header.tokens.map({ Set($0.map(\.name)) }) else {
+            guard plan.isForeign, backup.configuration?.needsTokens != false else { return }
             return warn(
                 "any tokens of the old cluster are left out, because the backup lacks them",
-                advice: "create them again, and take backups with --with-tokens")
+                advice: server.command("token create", "NAME"))
         }
-        let present = try await tokenNames()
-        let missing = saved.filter { !present.contains($0) }
-        guard command.withTokens else {
-            let advice = repetition(with: "--with-tokens")
-            return warn(of: isForeign ? saved : missing, "token", advice: advice)
+        let present = try await server.tokenNames()
+        let missing = plan.tokens.map(\.name).filter { saved.contains($0) && !present.contains($0) }
+        guard plan.tokenStep != .none else {
+            // The cluster of the backup has revoked them.
+            guard plan.isForeign else { return }
+            return warn(of: missing, "token", advice: repetition(with: "--with-tokens"))
         }
         warn(
-            of: saved.filter(try namesInUse.get().contains), "token",
+            of: plan.tokens.map(\.name).filter(plan.namesInUse.contains), "token",
             because: "the name was in use, and keeps its present secret and rights",
-            advice: "for the saved one, revoke the present one, and " + repetition(with: nil))
+            advice: "for the saved one, revoke the present one, and "
+                + repetition(with: command.withTokens ? nil : "--with-tokens"))
         guard !command.dryRun else { return }
         warn(
-            of: missing, "token", because: "the secret has expired or belongs to another token",
-            advice: server.command("token create", "NAME"))
+            of: missing, "token", because: "the secret belongs to another token",
+            advice: server.command("token list"))
     }
 
     // MARK: Messages
 
     private func repetition(with option: String?) -> String {
-        let options = [command.dryRun ? nil : "--without-keys", option, pinnedMoment]
+        // The cluster is no longer new when the command is repeated.
+        let isImplied = plan.configures && !command.withConfiguration && backup.configuration != nil
+        let options = [
+            command.dryRun ? nil : "--without-keys", isImplied ? "--with-configuration" : nil,
+            option,
+            pinnedMoment,
+        ]
         let added = options.compactMap(\.self).joined(separator: " ")
         return "repeat this command" + (added.isEmpty ? "" : " with \(added)")
     }

@@ -34,6 +34,8 @@ struct RestoreTransfer {
     /// The input, while a request that has not begun leaves it unsent.
     var unsent: SteadyInput?
 
+    static let adviceOnClock = "--ignore-clock   # if no client relies on rising versions"
+
     /// - Returns: the body of the response.
     mutating func run(_ outage: inout Outage) async throws(CommandFailure) -> Bytes {
         var furthest = 0
@@ -119,8 +121,10 @@ struct RestoreTransfer {
 
     private func advice(_ problem: ServerProblem) -> String? {
         switch ProblemCode(rawValue: problem.code ?? "") {
-        case .rangeNotEmpty: "--dry-run   # counts the differences; --replace overwrites them"
-        case .clockBehind: "--ignore-clock   # if no client relies on rising versions"
+        case .rangeNotEmpty:
+            "--dry-run   # counts the differences; --replace overwrites them; if a restore has "
+                + "ended after its keys, --without-keys --with-configuration completes it"
+        case .clockBehind: Self.adviceOnClock
         case .backupChain: "name the full backup first, and then each incremental one in order"
         case .backupInvalid: "martlet verify FILE   # for each copy of this backup"
         case .restoreConflict where problem.member("index") != nil: server.indexesAdvice

@@ -93,34 +93,20 @@ package struct BackupReader: Sendable {
         throw problem("is \(lineStart < input.count ? "incomplete" : "missing"): the file is cut")
     }
 
-    /// A change on the way that has left the backup intact, and the command that takes it back.
-    package var wrapping: (fact: String, filter: String)? {
-        if line.suffix(2).elementsEqual([0x0D, Self.lineFeed]) {
-            return ("The line ends of the file were changed to CRLF", "tr -d '\\r'")
-        }
-        let known: [(start: Bytes, fact: String, filter: String)] = [
-            ([0x1F, 0x8B], "is compressed", "gzip -d"),
-            ([0x28, 0xB5, 0x2F, 0xFD], "is compressed", "zstd -d"),
-            ([0xFD, 0x37, 0x7A, 0x58, 0x5A], "is compressed", "xz -d"),
-            (Bytes("BZh".utf8), "is compressed", "bzip2 -d"),
-            ([0x04, 0x22, 0x4D, 0x18], "is compressed", "lz4 -d"),
-            ([0xEF, 0xBB, 0xBF], "begins with a byte order mark", "tail -c +4"),
-            ([0xFF, 0xFE], "was converted to UTF-16", "iconv -f UTF-16 -t UTF-8"),
-            ([0xFE, 0xFF], "was converted to UTF-16", "iconv -f UTF-16 -t UTF-8"),
-        ]
-        return known.first { beginning.starts(with: $0.start) }
-            .map { ("The file \($0.fact)", $0.filter) }
-    }
-
     private func problem(_ cause: String) -> Problem {
         let others: [(start: Bytes, hint: String)] = [
             (Bytes("{\"type\":".utf8), "The file is an error response: curl -f refuses those."),
             (Self.entryStart, "The file looks like an export, which martlet kv import reads."),
         ]
-        let hint =
-            wrapping.map { "\($0.fact): pass it through \($0.filter)." }
-            ?? others.first { beginning.starts(with: $0.start) }?.hint
-        return Problem(.backupInvalid, hint ?? "Line \(progress.lineCount + 1) \(cause).")
+        if let other = others.first(where: { beginning.starts(with: $0.start) }) {
+            return Problem(.backupInvalid, other.hint)
+        }
+        var detail = "Line \(progress.lineCount + 1) \(cause)."
+        if !beginning.starts(with: "{".utf8) || line.suffix(2).elementsEqual("\r\n".utf8) {
+            detail += " If the file is packed or was converted, unpack it, or convert it back to "
+            detail += "UTF-8 with line feeds."
+        }
+        return Problem(.backupInvalid, detail)
     }
 
     // MARK: Lines
