@@ -3,7 +3,9 @@
 # Name your image, bucket, endpoint and region below, and keep a copy of the key elsewhere.
 #
 #   (umask 077; set -C; openssl rand -hex 32 > archive.key)
-#   kubectl create secret generic martlet-archive --from-file=archive.key --from-file=s3.toml
+#   martlet token create archive --role backup --file archive.token
+#   kubectl create secret generic martlet-archive --from-file=archive.key --from-file=s3.toml \
+#     --from-file=token=archive.token
 #   kubectl apply -f docker/kubernetes/archive.yaml
 apiVersion: apps/v1
 kind: Deployment
@@ -38,9 +40,7 @@ spec:
             - {name: MARTLET_S3_REGION, value: eu-central-1}
             - {name: MARTLET_S3_CREDENTIALS_FILE, value: /etc/martlet-archive/s3.toml}
             - {name: MARTLET_ARCHIVE_KEY_FILE, value: /etc/martlet-archive/archive.key}
-            # With tokens, add one with the role backup to the Secret. To save the tokens too,
-            # give it the role admin, and add --with-tokens above.
-            # - {name: MARTLET_TOKEN_FILE, value: /etc/martlet-archive/token}
+            - {name: MARTLET_TOKEN_FILE, value: /etc/martlet-archive/token}
           resources:
             requests: {cpu: 100m, memory: 256Mi}
           securityContext:

@@ -4,9 +4,9 @@
 # from your copy of the key.
 #
 #   kubectl delete deployment martlet-archive --ignore-not-found
-#   kubectl create secret generic martlet-restore --from-file=token=rescue.token   # with tokens
+#   kubectl create secret generic martlet-restore --from-file=token=admin.token   # the new admin
 #   kubectl create -f docker/kubernetes/restore.yaml
-#   kubectl logs -f job/martlet-restore     # ends with what is left out
+#   kubectl logs -f job/martlet-restore     # ends with the result
 #   kubectl delete job martlet-restore
 apiVersion: batch/v1
 kind: Job
@@ -38,16 +38,13 @@ spec:
           args:
             - --archive=s3://backups/shop
             - --temp-dir=/var/tmp/restore
-            - --with-configuration
-            # With tokens, also these two:
-            # - --with-tokens
-            # - --token-file=/etc/martlet-restore/token
           env:
             - {name: MARTLET_URL, value: "http://martlet:7171"}
             - {name: MARTLET_S3_ENDPOINT, value: "https://s3.example.org"}
             - {name: MARTLET_S3_REGION, value: eu-central-1}
             - {name: MARTLET_S3_CREDENTIALS_FILE, value: /etc/martlet-archive/s3.toml}
             - {name: MARTLET_ARCHIVE_KEY_FILE, value: /etc/martlet-archive/archive.key}
+            - {name: MARTLET_TOKEN_FILE, value: /etc/martlet-restore/token}
           resources:
             requests: {cpu: "1", memory: 1Gi}
           securityContext:
@@ -63,6 +60,6 @@ spec:
         - name: scratch
           emptyDir: {}
         - name: token
-          secret: {secretName: martlet-restore, defaultMode: 0440, optional: true}
+          secret: {secretName: martlet-restore, defaultMode: 0440}
         - name: secrets
           secret: {secretName: martlet-archive, defaultMode: 0440}

@@ -16,7 +16,9 @@ def test_it_keeps_to_the_schema():
 def test_the_job_has_the_access_of_the_writer_and_room_to_sort(programs):
     writer, job = (each["spec"]["template"]["spec"] for each in (MANIFEST, JOB))
     (writing,), (restoring,) = writer["containers"], job["containers"]
-    assert restoring["env"] == writing["env"]
+    # The writer has the role backup, and the job needs an admin.
+    assert restoring["env"][:-1] == writing["env"][:-1]
+    assert restoring["env"][-1]["name"] == writing["env"][-1]["name"] == "MARTLET_TOKEN_FILE"
     assert all(volume in job["volumes"] for volume in writer["volumes"])
     assert all(mount in restoring["volumeMounts"] for mount in writing["volumeMounts"])
     assert JOB["spec"]["template"]["metadata"]["labels"]["martlet-client"] == "true"
