@@ -1,4 +1,4 @@
-"""`martlet token` with JWTs: its options, its warnings (J10), and `check`."""
+"""`martlet token` with JWTs: its options, its refusals (J10), and `check`."""
 
 import json
 
@@ -41,7 +41,7 @@ def test_each_source_of_keys(node, token, programs):
     assert token("list").text.endswith(f"\tnever\tiss={issuer.url} aud=notes\n")
     assert token("show admin").text.endswith("\tnever\n")
     assert token("show --token-file jwt").text.endswith(f"\tiss={issuer.url} sub=u\n")
-    for line in ("rotate users", "update users --read kv:"):
+    for line in ("rotate users", f"update admin {terms(issuer.url)} --jwks set"):
         refused = token(line, status=65)
         assert refused.text == "" and "jwt" in refused.messages.lower()
 
@@ -73,7 +73,7 @@ def test_mistakes_create_nothing(admin, issuer, token, programs):
     assert len(admin.send("GET /v1/tokens").json()["tokens"]) == 1
 
 
-def test_a_token_needs_no_rights_but_loses_none_by_mistake(node, issuer, token):
+def test_a_token_needs_no_rights(node, issuer, token):
     token(f"create users {terms(issuer.url)}")
     for verb in "create", "update":
         ban = token(f"{verb} ban --issuer {issuer.url} --audience notes --claim sub=a")
@@ -83,34 +83,58 @@ def test_a_token_needs_no_rights_but_loses_none_by_mistake(node, issuer, token):
     created = token("create app")
     assert "warning[no_rights]" in created.messages
     assert send(node, created.text.strip(), "GET /v1/token").json()["rights"] == []
-    assert "--read" in token("update app --streams 1", status=64).messages
 
 
-def test_writers_without_an_allowance_cause_a_warning(node, issuer, token):
-    writers = f"users {terms(issuer.url)} --write kv:users/{{sub}}/"
-    for verb in "create", "update":
-        assert "warning[no_allowance]" in token(f"{verb} {writers}").messages
-    assert token(f"update {writers.replace('--any-subject', '--claim a=b')}").messages == ""
-    assert "a size" in token(f"update {writers} --write-bytes-per-day much", status=64).messages
-    token(f"update {writers} --write-bytes-per-day 0", status=65)
-    assert token(f"update {writers} --write-bytes-per-day 200000").messages == ""
+def test_an_update_keeps_the_rule(node, issuer, token):
+    def shown():
+        return json.loads(token("show users --json").text)
+
+    token(f"create users {terms(issuer.url)} --jwks-url {issuer.jwks_url} --audience-claim azp")
+    before = shown()
+    token("update users --streams 2")
+    assert shown() == before | {"streams": 2}
+    token("update users --claim groups=staff --audience-claim none --jwks-url none")
+    rule = shown()["jwt"]
+    assert rule.pop("any_subject", False) is False
+    assert rule == {"issuer": issuer.url, "audience": "notes", "claims": {"groups": "staff"}}
+    jwts = [issuer.sign("u", groups=[group]) for group in ("staff", "guests")]
+    assert [send(node, jwt, "GET /v1/token").status == 200 for jwt in jwts] == [True, False]
+
+
+def test_writers_need_an_allowance_or_its_refusal(node, issuer, token):
+    write = "--write kv:users/{sub}/"
+    assert "[no_allowance]" in token(f"create users {terms(issuer.url)} {write}", 64).messages
+    token(f"create users {terms(issuer.url)}")
+    assert "[no_allowance]" in token(f"update users {write}", 64).messages
+    assert "a size" in token(f"update users {write} --write-bytes-per-day much", 64).messages
+    token(f"update users {write} --write-bytes-per-day 0", 65)
+    assert token(f"update users {write} --write-bytes-per-day 200000").messages == ""
     assert send(node, issuer.sign("u"), "GET /v1/token").json()["write_bytes_per_day"] == 200_000
+    for change in "--write-bytes-per-day none", "--streams 1":
+        assert token(f"update users {change}").messages == ""
+    assert "write_bytes_per_day" not in send(node, issuer.sign("u"), "GET /v1/token").json()
 
 
-def test_users_that_could_be_confused_cause_a_warning(issuer, token, programs):
+def test_users_that_could_be_confused_are_refused(issuer, token, programs):
     for alg in ("ES256", "EdDSA"):
         (programs.folder / alg).write_text(issuer.public_pem(alg))
 
-    def warnings(start, name, prefix, key="ES256"):
-        return token(f"{start} {terms(name, prefix)} --read kv:all/ --public-key {key}").messages
+    def messages(start, name, prefix, status=0, key="ES256"):
+        line = f"{start} {terms(name, prefix)} --read kv:all/ --public-key {key}"
+        return token(line, status).messages
 
-    assert warnings("create a", "one", "users/{sub}/") == ""
-    assert "[issuers_share_prefix]" in warnings("create b", "two", "users/{sub}/")
+    assert messages("create a", "one", "users/{sub}/") == ""
     # The first issuer may have a user with the name two.
-    assert "[issuers_share_prefix]" in warnings("update b", "two", "users/two/{sub}/")
-    assert warnings("update a", "one", "users/one/{sub}/") == ""
-    assert warnings("create c", "one", "users/one/{sub}/") == ""
-    assert "[issuer_keys_differ]" in warnings("update c", "one", "c/{sub}/", "EdDSA")
+    for prefix in "users/{sub}/", "users/two/{sub}/":
+        assert "[issuers_share_prefix]" in messages("create b", "two", prefix, 65)
+    token("show b", 1)
+    assert messages("create b --shared-subjects", "two", "users/{sub}/") == ""
+    assert token("update b --streams 1").messages == ""
+    assert messages("create c", "one", "c/{sub}/") == ""
+    assert "warning[issuer_keys_differ]" in messages("update c", "one", "c/{sub}/", key="EdDSA")
+    ban = "create ban --issuer two --audience notes --claim sub=u --public-key"
+    assert "error[issuer_keys_differ]" in token(f"{ban} EdDSA", 65).messages
+    token(f"{ban} ES256")
 
 
 def test_check_explains_each_token_and_agrees_with_the_node(node, admin, issuer, token, programs):

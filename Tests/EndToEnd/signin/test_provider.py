@@ -76,7 +76,8 @@ def provider(programs):
 def test_users_log_in_and_reach_only_their_own_keys(node, admin, provider, shell):
     shell(
         f"martlet token create users --issuer {provider.issuer} --audience notes --any-subject "
-        f"--read 'kv:users/{{sub}}/' --write 'kv:users/{{sub}}/' --token-file {admin.file}"
+        f"--read 'kv:users/{{sub}}/' --write 'kv:users/{{sub}}/' --token-file {admin.file} "
+        "--write-bytes-per-day 10MiB"
     )
     first, second = User(provider, "first"), User(provider, "second")
     for user, other in ((first, second), (second, first)):

@@ -15,6 +15,8 @@ package enum AnswerValue {
     /// A negative integer, or null in a list. No command reads these.
     case other
 
+    package static func text(_ text: String) -> AnswerValue { .text(Bytes(text.utf8)) }
+
     package var isEmptyList: Bool {
         if case .list(let items) = self { items.isEmpty } else { false }
     }
@@ -28,7 +30,7 @@ package struct AnswerMember {
 }
 
 package struct AnswerObject {
-    package let members: [AnswerMember]
+    package private(set) var members: [AnswerMember]
 
     /// Fails with `not_martlet` if the document is not a JSON object.
     package init(_ document: Bytes, of origin: Origin) throws(CommandFailure) {
@@ -48,7 +50,7 @@ package struct AnswerObject {
         }
     }
 
-    package init(_ members: [AnswerMember]) { self.members = members }
+    package init(_ members: [AnswerMember] = []) { self.members = members }
 
     private static func members(_ value: JSONValue) throws(Problem) -> [AnswerMember] {
         var members: [AnswerMember] = []
@@ -78,6 +80,12 @@ package struct AnswerObject {
     }
 
     package subscript(_ name: String) -> AnswerValue? { members.first { $0.name == name }?.value }
+
+    /// Adds, replaces or removes a member.
+    package mutating func set(_ name: String, to value: AnswerValue?) {
+        members.removeAll { $0.name == name }
+        if let value { members.append(AnswerMember(name: name, value: value)) }
+    }
 
     package func number(_ name: String) -> UInt64? {
         if case .number(let number)? = self[name] { number } else { nil }

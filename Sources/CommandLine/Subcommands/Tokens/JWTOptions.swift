@@ -51,17 +51,33 @@ struct JWTOptions: ParsableArguments {
         completion: .file())
     var caPem: String?
 
-    func validate() throws {
-        let sources = [jwksUrl != nil || caPem != nil, jwks != nil, !publicKey.isEmpty].count { $0 }
-        let hasName = issuer != nil || audience != nil || audienceClaim != nil
-        guard hasName || anySubject || !claim.isEmpty || sources > 0 else { return }
+    @Flag(
+        help: """
+            Accept that the prefixes overlap with those of another issuer, whose users then \
+            share their keys with equal subjects of this one.
+            """)
+    var sharedSubjects = false
+
+    var isGiven: Bool {
+        anySubject || !claim.isEmpty || !publicKey.isEmpty
+            || [issuer, audience, audienceClaim, jwksUrl, jwks, caPem].contains { $0 != nil }
+    }
+
+    private static let adviceOnClaims =
+        "Give either --claim NAME=VALUE, or --any-subject for all users of the issuer."
+
+    /// Checks the options of a new token. An update takes the missing ones from the stored token.
+    func requireWhole() throws {
+        guard isGiven else { return }
         guard issuer != nil, audience != nil else {
             throw ValidationError("A token for JWTs needs both --issuer and --audience.")
         }
-        guard anySubject == claim.isEmpty else {
-            throw ValidationError(
-                "Give either --claim NAME=VALUE, or --any-subject for all users of the issuer.")
-        }
+        guard anySubject || !claim.isEmpty else { throw ValidationError(Self.adviceOnClaims) }
+    }
+
+    func validate() throws {
+        let sources = [jwksUrl != nil || caPem != nil, jwks != nil, !publicKey.isEmpty].count { $0 }
+        if anySubject, !claim.isEmpty { throw ValidationError(Self.adviceOnClaims) }
         guard conditions.count == claim.count else {
             throw ValidationError("--claim is a name and a value, as in groups=oncall.")
         }
@@ -78,25 +94,45 @@ struct JWTOptions: ParsableArguments {
         }
     }
 
-    /// The member `jwt`; nil for a token with a secret.
-    func rule() throws(CommandFailure) -> JSONObject? {
-        guard let issuer, let audience else { return nil }
-        var (rule, claims) = (JSONObject(), JSONObject())
-        rule.add("issuer", issuer)
-        rule.add("audience", audience)
-        if let audienceClaim { rule.add("audience_claim", audienceClaim) }
-        for (name, value) in conditions { claims.add(name, value) }
-        if anySubject { rule.add("any_subject", true) } else { rule.addRaw("claims", claims.text) }
-        if let jwksUrl { rule.add("jwks_url", jwksUrl) }
-        if let caPem { rule.add("ca_pem", try Self.authorities(in: caPem)) }
-        var keys = try publicKey.map(Self.key(in:))
-        if let jwks { keys = try Self.keySet(in: jwks, of: issuer) }
-        if !keys.isEmpty {
-            var json = JSONWriter()
-            JWTKey.write(keys, to: &json)
-            rule.addRaw("jwks", String(decoding: json.bytes, as: UTF8.self))
+    /// Returns the member `jwt` after this change.
+    func applied(to stored: AnswerObject) throws -> AnswerObject {
+        var rule = stored
+        func set(
+            _ name: String, _ word: String?, _ value: (String) throws -> AnswerValue = { .text($0) }
+        ) throws {
+            guard let word else { return }
+            rule.set(name, to: word == TokenOptions.removal ? nil : try value(word))
         }
+        try set("issuer", issuer)
+        try set("audience", audience)
+        try set("audience_claim", audienceClaim)
+        if anySubject || !claim.isEmpty {
+            var claims = AnswerObject()
+            for (name, value) in conditions { claims.set(name, to: .text(value)) }
+            rule.set("claims", to: anySubject ? nil : .object(claims.members))
+            rule.set("any_subject", to: anySubject ? .boolean(true) : nil)
+        }
+        // Keys are either given or fetched, so one source replaces the other.
+        if [jwksUrl, caPem].contains(where: Self.isSource) { rule.set("jwks", to: nil) }
+        if Self.isSource(jwks) || !publicKey.isEmpty {
+            for name in ["jwks_url", "ca_pem"] { rule.set(name, to: nil) }
+        }
+        try set("jwks_url", jwksUrl)
+        try set("ca_pem", caPem) { .text(try Self.authorities(in: $0)) }
+        let issuer = rule.text("issuer") ?? ""
+        try set("jwks", jwks) { try Self.value(of: Self.keySet(in: $0, of: issuer)) }
+        if !publicKey.isEmpty { rule.set("jwks", to: try Self.value(of: publicKey.map(Self.key))) }
         return rule
+    }
+
+    private static func isSource(_ word: String?) -> Bool {
+        word != nil && word != TokenOptions.removal
+    }
+
+    private static func value(of keys: [JWTKey]) throws -> AnswerValue {
+        var json = JSONWriter()
+        JWTKey.write(keys, to: &json)
+        return .object(try AnswerObject(json.bytes).members)
     }
 
     /// A value may contain `=`, as the groups of LDAP do.

@@ -1,4 +1,4 @@
-/// Reads the tokens with `jwt` from a node, and warns if the users of two could be confused.
+/// Reads the tokens with `jwt` from a node, and compares a changed token with them.
 internal import API
 internal import Base
 internal import CommandSupport
@@ -27,45 +27,52 @@ extension NodeClient {
         return tokens
     }
 
-    /// Runs after a token has been changed, so a failure of this check is only a warning too.
-    func warnOfSharedSubjects(with name: String) async {
-        func warn(_ code: String, _ fact: String, advice: String) {
-            report(Diagnosis(.warning, code, fact, advice: advice), format: .text)
-        }
-        let tokens: [Token]
-        do throws(CommandFailure) {
-            tokens = try await jwtTokens()
+    /// Refuses a change with which a user would get the keys of another, or a ban would not apply.
+    /// A conflict that the stored token already has does not prevent other changes.
+    func checkSubjects(of body: TokenBody, named name: String, mayShare: Bool) async throws {
+        let token: Token
+        do throws(Problem) {
+            token = try JSONValue.read(Bytes(body.json.text.utf8), Token.shown)
         } catch {
-            return warn(
-                "tokens_unreadable",
-                "the token is stored, but was not compared with the others: "
-                    + (error.diagnosis?.fact ?? "they cannot be listed"),
-                advice: command("token list"))
+            throw CommandFailure(
+                .dataWrong, error.code.rawValue, error.detail,
+                advice: "martlet token create --help")
         }
-        guard let token = tokens.first(where: { $0.name == name }), let rule = token.terms.jwt
-        else { return }
-        let foreign = tokens.filter { $0.terms.jwt?.issuer != rule.issuer }
-        if let other = foreign.first(where: token.sharesPrefix) {
-            warn(
-                "issuers_share_prefix",
+        let all = try await jwtTokens()
+        let (stored, others) = (all.first { $0.name == name }, all.filter { $0.name != name })
+        if !mayShare,
+            let other = others.first(where: {
+                token.sharesSubjects(with: $0) && stored?.sharesSubjects(with: $0) != true
+            })
+        {
+            throw CommandFailure(
+                .dataWrong, "issuers_share_prefix",
                 "the token \(other.name) has another issuer and an overlapping prefix, so a user "
-                    + "of one issuer can get the keys of a user of the other",
-                advice: "give each issuer its own prefix, as in kv:users/NAME/{sub}/")
+                    + "of one issuer would get the keys of a user of the other",
+                advice: "give each issuer its own prefix, as in kv:users/NAME/{sub}/; or add "
+                    + "--shared-subjects if equal subjects are the same user")
         }
-        let related = tokens.filter { $0.terms.jwt?.issuer == rule.issuer }
-        if let other = related.first(where: { $0.terms.jwt?.keys != rule.keys }) {
-            warn(
-                "issuer_keys_differ",
-                "the token \(other.name) has the same issuer with other keys, and equal subjects "
-                    + "of both share their transactions and idempotency keys",
-                advice: "give both the same keys, or each signer its own --issuer")
+        let related = others.filter { $0.terms.jwt?.issuer == token.terms.jwt?.issuer }
+        let differing = related.filter { $0.terms.jwt?.keys != token.terms.jwt?.keys }
+        guard let other = differing.first else { return }
+        let fact = "the token \(other.name) has the same issuer with other keys"
+        if body.allowsNothing, stored == nil, differing.count == related.count {
+            throw CommandFailure(
+                .dataWrong, "issuer_keys_differ", fact + ", so the ban may not match its JWTs",
+                advice: command("token show --json", other.name, because: "give the same keys"))
         }
+        let warning = Diagnosis(
+            .warning, "issuer_keys_differ",
+            fact + ", and equal subjects of both share their transactions and idempotency keys",
+            advice: "give both the same keys, or each signer its own --issuer")
+        report(warning, format: .text)
     }
 }
 
 extension Token {
     /// Prefixes without variables do not count, because they are shared on purpose.
-    fileprivate func sharesPrefix(with other: Token) -> Bool {
+    fileprivate func sharesSubjects(with other: Token) -> Bool {
+        guard terms.jwt?.issuer != other.terms.jwt?.issuer else { return false }
         let theirs = other.variablePrefixes
         return variablePrefixes.contains { a in
             theirs.contains { b in

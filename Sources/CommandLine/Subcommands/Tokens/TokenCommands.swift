@@ -61,45 +61,69 @@ struct CreateTokenCommand: AsyncParsableCommand {
         if terms.jwt.issuer != nil, secret.file != nil {
             throw ValidationError("A token with --issuer has no secret for --file.")
         }
+        if terms.role ?? .removed != .removed, terms.jwt.anySubject {
+            throw ValidationError("--role needs --claim in place of --any-subject.")
+        }
+        try terms.jwt.requireWhole()
     }
 
     func run() async throws {
-        let (body, server) = (try terms.body(), try connection.connect())
-        var change = TokenSubmission(name, body, at: server)
+        let server = try connection.connect()
+        let body = try await terms.checked(for: name, replacing: TokenBody(), at: server)
+        var change = TokenSubmission(name, body.json, at: server)
         change.isCreation = true
         let hasSecret = name != TokenSubmission.anonymous && terms.jwt.issuer == nil
         if hasSecret { try await change.send(with: secret) } else { try await change.send() }
-        await terms.warnOfMistakes(in: name, at: server)
+        // A token for JWTs without rights is a ban.
+        guard body.allowsNothing, !terms.jwt.isGiven else { return }
+        let warning = Diagnosis(
+            .warning, "no_rights", "the token has neither rights nor a role",
+            advice: server.command("token update --read kv:PREFIX", shellQuoted(name)))
+        report(warning, format: .text)
     }
 }
 
 struct UpdateTokenCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "update",
-        abstract: "Replace the role, rights, limits and expiry of a token. Its secret stays.",
+        abstract: "Change the role, rights, limits or expiry of a token. Its secret stays.",
         discussion: """
-            What the options leave out is removed from the token. A token for JWTs needs
-            --issuer and the related options again.
+            What the options do not name stays as it is. --read replaces all prefixes that
+            the token may read, and --write those that it may write. The value none removes
+            prefixes, a role or a limit.
 
-              martlet token update shop --read kv:shop/ --requests-per-second 500
+              martlet token update shop --requests-per-second 500
+              martlet token update shop --read kv:shop/ --read kv:stock/
+              martlet token update shop --write none --ttl never --no-audit
             """)
 
     @Argument(help: "The name of the token.") var name: String
     @OptionGroup var terms: TokenOptions
     @OptionGroup var connection: ConnectionOptions
 
-    /// An update that only names a limit would take all rights from a running client.
-    func validate() throws {
-        if terms.lacksRights { throw ValidationError("Give \(TokenOptions.adviceOnRights).") }
-    }
-
     func run() async throws {
-        let server = try connection.connect()
-        let body = try terms.body()
-        // The request would create a token that does not exist.
-        _ = try await server.call("GET", TokenSubmission.target(name))
-        try await TokenSubmission(name, body, at: server).send()
-        await terms.warnOfMistakes(in: name, at: server)
+        let server = try connection.connect(to: .versioned)
+        let stored = try await TokenBody(of: name, at: server)
+        let body = try await terms.checked(for: name, replacing: stored, at: server)
+        try await TokenSubmission(name, body.json, at: server).send()
+    }
+}
+
+extension TokenOptions {
+    /// Returns the changed token, unless the change gives users more than the options state.
+    fileprivate func checked(
+        for name: String, replacing stored: TokenBody, at server: NodeClient
+    ) async throws -> TokenBody {
+        let body = try applied(to: stored)
+        guard body["jwt"] != nil else { return body }
+        if body.lacksAllowance, !stored.lacksAllowance, writeBytesPerDay == nil {
+            throw CommandFailure(
+                .usage, "no_allowance",
+                "every user of the issuer could write, and one of them could fill the disk",
+                advice: "the same with --write-bytes-per-day 1MiB   # or none, for no limit")
+        }
+        try await server.checkSubjects(of: body, named: name, mayShare: jwt.sharedSubjects)
+        return body
     }
 }
 
@@ -171,7 +195,7 @@ struct RecoverTokenCommand: AsyncParsableCommand {
                     "\(TextTable.printable(dataDir)) is no data directory of a cluster with tokens",
                     advice: "martlet config show   # names the data directory"), .dataWrong)
         }
-        warnOfIgnored(
+        try refuseIgnored(
             ["--token-file": connection.rules.token.tokenFile != nil], "on a recovery",
             advice: "--file FILE   # receives the new secret")
         var options = connection
@@ -219,6 +243,6 @@ extension NodeClient {
     fileprivate var mayReceivePeerSecret: Bool {
         // A path means a proxy, which may pass the secret on to another machine.
         guard origin.basePath.isEmpty else { return false }
-        return ["localhost", "::1"].contains(origin.host) || origin.host.contains(/^127(\.\d+){3}$/)
+        return origin.isLoopback
     }
 }

@@ -1,4 +1,5 @@
-/// The options that say what a token may do.
+/// The options that say what a token may do. Each changes one member of the token, and leaves the
+/// others as they are, so that an omission never widens the rights of a token that exists.
 internal import ArgumentParser
 internal import Base
 internal import CommandSupport
@@ -8,6 +9,7 @@ internal import Terminal
 struct TokenOptions: ParsableArguments {
     enum Role: String, CaseIterable, ExpressibleByArgument {
         case monitor, `operator`, backup, admin
+        case removed = "none"
     }
 
     @Option(
@@ -27,109 +29,94 @@ struct TokenOptions: ParsableArguments {
     @Option(help: "What it may do with the cluster. An admin may also use all keys.")
     var role: Role?
 
-    @Option(help: ArgumentHelp("Expire after this time, as in 30d. [never]", valueName: "time"))
+    @Option(help: ArgumentHelp("Expire after this time, as in 30d, or never.", valueName: "time"))
     var ttl: String?
 
-    @Option(help: ArgumentHelp("The limit at each node. [none]", valueName: "n"))
-    var requestsPerSecond: Int?
+    @Option(help: ArgumentHelp("The limit at each node.", valueName: "n"))
+    var requestsPerSecond: String?
 
-    @Option(help: ArgumentHelp("The limit at each node, as in 10MiB. [none]", valueName: "size"))
+    @Option(help: ArgumentHelp("The limit at each node, as in 10MiB.", valueName: "size"))
     var bytesPerSecond: String?
 
-    @Option(help: ArgumentHelp("The limit at each node; see martlet top. [none]", valueName: "n"))
-    var workPerSecond: Int?
+    @Option(help: ArgumentHelp("The limit at each node; see martlet top.", valueName: "n"))
+    var workPerSecond: String?
 
     @Option(
         help: ArgumentHelp(
-            "What each user may store through each node, as in 1MiB. [none]", valueName: "size"))
+            "What each user may store through each node, as in 1MiB, or none for no limit. "
+                + "--write with --any-subject needs it.", valueName: "size"))
     var writeBytesPerDay: String?
 
-    @Option(
-        help: ArgumentHelp("The limit of open watches and streams. [none]", valueName: "n"))
-    var streams: Int?
+    @Option(help: ArgumentHelp("The limit of open watches and streams.", valueName: "n"))
+    var streams: String?
 
-    @Flag(help: "Log each request of this token.") var audit = false
+    @Flag(inversion: .prefixedNo, exclusivity: .exclusive, help: "Log each request of this token.")
+    var audit: Bool?
+
     @Flag(help: "The prefixes are base64.") var base64 = false
     @OptionGroup var jwt: JWTOptions
 
-    static let adviceOnRights = "--read, --write or --role, as in --read kv:shop/"
-
-    /// Whether the token allows nothing, probably by mistake. A token for JWTs does not count,
-    /// because without rights it is a ban.
-    var lacksRights: Bool { role == nil && read.isEmpty && write.isEmpty && jwt.issuer == nil }
+    /// The value of an option that removes its member.
+    static let removal = "none"
 
     func validate() throws {
-        if role != nil, jwt.anySubject {
-            throw ValidationError("--role needs --claim in place of --any-subject.")
+        for prefixes in [read, write] where prefixes != [Self.removal] {
+            for right in prefixes where !right.hasPrefix("kv:") && !right.hasPrefix("raw:") {
+                throw ValidationError(
+                    "\"\(TextTable.printable(right))\" names no key space: "
+                        + "write kv:PREFIX or raw:PREFIX.")
+            }
         }
-        for right in read + write where !right.hasPrefix("kv:") && !right.hasPrefix("raw:") {
-            throw ValidationError(
-                "\"\(TextTable.printable(right))\" names no key space: "
-                    + "write kv:PREFIX or raw:PREFIX."
-            )
-        }
-        if let bytesPerSecond, ByteSize(bytesPerSecond) == nil {
-            throw ValidationError("--bytes-per-second is a size, as in 10MiB.")
-        }
-        if let writeBytesPerDay, ByteSize(writeBytesPerDay) == nil {
-            throw ValidationError("--write-bytes-per-day is a size, as in 1MiB.")
-        }
+        _ = try limits()
     }
 
-    /// The body of the request. The node checks the limits.
-    func body() throws(CommandFailure) -> JSONObject {
-        var body = JSONObject()
-        if let role { body.add("role", role.rawValue) }
-        body.add("rights", rights)
-        if let ttl { body.add("ttl_seconds", Int(try secondsToLive(ttl))) }
-        if let requestsPerSecond { body.add("requests_per_second", requestsPerSecond) }
-        if let size = bytesPerSecond.flatMap(ByteSize.init) {
-            body.add("bytes_per_second", size.bytes)
+    /// Returns the members of a token after this change. The node checks their values.
+    func applied(to stored: TokenBody) throws -> TokenBody {
+        var body = stored
+        if let role { body["role"] = role == .removed ? nil : .text(role.rawValue) }
+        if !read.isEmpty { body.allow("read", only: try prefixes(read)) }
+        if !write.isEmpty { body.allow("write", only: try prefixes(write)) }
+        if let ttl {
+            body["ttl_seconds"] = ttl == "never" ? nil : .number(UInt64(try secondsToLive(ttl)))
         }
-        if let workPerSecond { body.add("work_per_second", workPerSecond) }
-        if let size = writeBytesPerDay.flatMap(ByteSize.init) {
-            body.add("write_bytes_per_day", size.bytes)
-        }
-        if let streams { body.add("streams", streams) }
-        if audit { body.add("audit", true) }
-        if let rule = try jwt.rule() { body.addRaw("jwt", rule.text) }
+        for (name, limit) in try limits() { body[name] = limit.map { .number($0) } }
+        if let audit { body["audit"] = .boolean(audit) }
+        if jwt.isGiven { body["jwt"] = .object(try jwt.applied(to: stored.rule).members) }
         return body
     }
 
-    /// Warns of probable mistakes in a token after it has been changed successfully.
-    func warnOfMistakes(in name: String, at server: NodeClient) async {
-        if jwt.anySubject, !write.isEmpty, writeBytesPerDay == nil {
-            let fact =
-                "every user of the issuer may write, and one of them can fill a quota or the disk"
-            let advice = "martlet token update with the same options and --write-bytes-per-day 1MiB"
-            report(Diagnosis(.warning, "no_allowance", fact, advice: advice), format: .text)
+    /// The limits that are given, by the names of their members; nil for a removal.
+    private func limits() throws -> [(name: String, limit: UInt64?)] {
+        let texts: KeyValuePairs = [
+            "requests_per_second": requestsPerSecond, "bytes_per_second": bytesPerSecond,
+            "work_per_second": workPerSecond, "write_bytes_per_day": writeBytesPerDay,
+            "streams": streams,
+        ]
+        return try texts.compactMap { name, text in
+            guard let text else { return nil }
+            guard text != Self.removal else { return (name, nil) }
+            let isSize = name.contains("bytes")
+            guard let limit = isSize ? ByteSize(text).map({ UInt64($0.bytes) }) : UInt64(text)
+            else {
+                let form = isSize ? "a size, as in 10MiB" : "a number"
+                throw ValidationError("--\(name.replacing("_", with: "-")) is \(form), or none.")
+            }
+            return (name, limit)
         }
-        if jwt.issuer != nil { return await server.warnOfSharedSubjects(with: name) }
-        if lacksRights {
-            let advice = "martlet token update with \(Self.adviceOnRights)"
-            let fact = "the token has neither rights nor a role"
-            report(Diagnosis(.warning, "no_rights", fact, advice: advice), format: .text)
-        }
-        warnOfVariable(
-            in: (read + write).map { Bytes($0.utf8) },
-            advice: "revoke the token, and create it with --issuer and --audience")
     }
 
-    /// One right for each prefix. They are compared as bytes, because different keys can be equal
-    /// as Unicode text.
-    private var rights: [JSONObject] {
-        let (readable, writable) = (read.map { Bytes($0.utf8) }, write.map { Bytes($0.utf8) })
-        var seen: Set<Bytes> = []
-        return (readable + writable).filter { seen.insert($0).inserted }.map { bytes in
-            let space = bytes.prefix { $0 != UInt8(ascii: ":") }
-            var right = JSONObject()
-            right.add("space", String(decoding: space, as: UTF8.self))
-            right.add(
-                base64 ? "prefix_base64" : "prefix",
-                String(decoding: bytes.dropFirst(space.count + 1), as: UTF8.self))
-            right.add("read", readable.contains(bytes))
-            right.add("write", writable.contains(bytes))
-            return right
+    private func prefixes(_ words: [String]) throws(CommandFailure) -> [AnswerObject] {
+        var prefixes: [AnswerObject] = []
+        for word in words where word != Self.removal {
+            // A combining mark at the start of the prefix would join the colon in a `Character`.
+            let space = word.utf8.prefix { $0 != UInt8(ascii: ":") }
+            let text = String(decoding: word.utf8.dropFirst(space.count + 1), as: UTF8.self)
+            if base64 { _ = try TextForm.decoded(text, "the prefix") }
+            var prefix = AnswerObject()
+            prefix.set("space", to: .text(Bytes(space)))
+            prefix.set(base64 ? "prefix_base64" : "prefix", to: .text(text))
+            prefixes.append(prefix)
         }
+        return prefixes
     }
 }
