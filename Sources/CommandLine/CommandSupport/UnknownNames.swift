@@ -1,7 +1,7 @@
-/// Warnings about variables and keys of the settings file that no part of Martlet reads.
+/// Variables that no part of Martlet reads.
 ///
-/// Nodes, commands and libraries share the environment and the file, so a name that any of them
-/// knows causes no warning. No warning contains a value, because that may be a secret.
+/// Nodes, commands and libraries share the environment, so a name that any of them knows is
+/// accepted. No message contains a value, because that may be a secret.
 private import Base
 package import Settings
 
@@ -16,6 +16,28 @@ package enum UnknownNames {
     private static let prefixesOfDevelopment = ["TEST_", "EARLIER_", "LEVEL_"]
 
     package static func warnings(about environment: [String: String]) -> [Diagnosis] {
+        variables(in: environment).map { warning(about: $0.name, nearest: $0.nearest) }
+    }
+
+    /// Refuses a variable that resembles one which the command would use. With `MARTLET_URLS` it
+    /// would write to the default node, and with `MARTLET_ARCHIVE_KEY` a plain archive.
+    /// - Parameter isOpen: whether the command has an option, and the user has not given it.
+    package static func refuseMisspelt(
+        in environment: [String: String], isOpen: (_ option: String) throws -> Bool
+    ) throws {
+        for case (let name, let nearest?) in variables(in: environment) {
+            let setting = nearest.trimmingPrefix(SettingName.variablePrefix).lowercased()
+            guard environment[nearest] == nil, try isOpen("--" + setting.replacing("_", with: "-"))
+            else { continue }
+            var refusal = warning(about: name, nearest: nearest)
+            refusal.severity = .error
+            throw CommandFailure(refusal, .configuration)
+        }
+    }
+
+    private static func variables(
+        in environment: [String: String]
+    ) -> [(name: String, nearest: String?)] {
         let prefix = SettingName.variablePrefix
         // Names are compared without their common prefix, which would make all of them similar.
         let known = Set(SettingName.allCases.map(\.variable) + SettingName.otherVariables)
@@ -27,26 +49,7 @@ package enum UnknownNames {
                 !isServiceLink(variable, value: environment[variable] ?? "")
             else { return nil }
             let nearest = name == "PORT" ? "LISTEN" : NearestName.find(name, among: known)
-            return warning(
-                about: variable.replacing(/[^\w.-]/, with: "?"),
-                nearest: nearest.map { prefix + $0 })
-        }
-    }
-
-    /// A node refuses these keys. Other commands only warn, because earlier releases ignored them.
-    package static func warnings(about file: SettingsFile) -> [Diagnosis] {
-        file.entries.compactMap { entry in
-            var single = file
-            single.entries = [entry]
-            do throws(SettingsError) {
-                _ = try LayeredSettings(flags: [:], environment: [:], file: single)
-                return nil
-            } catch {
-                // The values of a node's settings do not concern other commands.
-                guard case .unknownKey(_, _, _, let nearest) = error else { return nil }
-                let advice = nearest == nil ? "remove the line, which is ignored" : error.advice
-                return Diagnosis(.warning, error.code, error.fact, advice: advice)
-            }
+            return (variable.replacing(/[^\w.-]/, with: "?"), nearest.map { prefix + $0 })
         }
     }
 
@@ -58,7 +61,7 @@ package enum UnknownNames {
     }
 
     private static func warning(about variable: String, nearest: String?) -> Diagnosis {
-        var fact = "unknown variable \(variable) is ignored"
+        var fact = "unknown variable \(variable)"
         var advice = "unset \(variable)   # martlet COMMAND --help lists its variables"
         if let nearest {
             // MARTLET_TOKEN probably has the secret itself, which must not become a file's name.

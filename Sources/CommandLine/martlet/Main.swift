@@ -83,7 +83,9 @@ enum Program {
             try refuseUndecodable()
             try CommandPath(arguments).refuseUnknown()
             var command = try Martlet.parseAsRoot(arguments)
-            try warnOfIgnoredInput(arguments, to: command)
+            try RepeatedOptions.refuse(
+                in: arguments, to: type(of: command), format: isLogged(arguments) ? .json : .text)
+            try checkVariables(arguments, of: type(of: command))
             if var asynchronous = command as? any AsyncParsableCommand {
                 try await asynchronous.run()
             } else {
@@ -104,8 +106,8 @@ enum Program {
         }
     }
 
-    private static func warnOfIgnoredInput(
-        _ arguments: [String], to command: any ParsableCommand
+    private static func checkVariables(
+        _ arguments: [String], of command: any ParsableCommand.Type
     ) throws {
         // These commands report the settings of a node themselves, in the format of their output.
         let readers: [any ParsableCommand.Type] = [
@@ -115,10 +117,19 @@ enum Program {
         guard !readers.contains(where: { $0._commandName == arguments.first }),
             !arguments.prefix(while: { $0 != "--" }).contains("--guarded")
         else { return }
-        let repeated = try RepeatedOptions.warnings(for: type(of: command))
-        for warning in UnknownNames.warnings(about: environmentVariables()) + repeated {
-            report(warning, format: .text)
+        let environment = environmentVariables()
+        try UnknownNames.refuseMisspelt(in: environment) { option in
+            let names = try command.options().flatMap(\.names)
+            // A command that asks a node reads the settings file, and has no option for it.
+            return names.contains(option == "--config" ? "--url" : option)
+                && !arguments.contains { $0.splitOnce("=").0 == option }
         }
+        for warning in UnknownNames.warnings(about: environment) { report(warning, format: .text) }
+    }
+
+    /// Whether messages go to a node's log, and are therefore lines of JSON.
+    private static func isLogged(_ arguments: [String]) -> Bool {
+        arguments.first == ServeCommand._commandName && !StandardStream.isInteractive(STDERR_FILENO)
     }
 
     private static func end(_ arguments: [String], _ failure: CommandFailure) -> Never {
@@ -143,9 +154,7 @@ enum Program {
                 : FamiliarWords.withoutFarSuggestion(String(line))
         }
         let command = CommandPath(arguments)
-        let isLogged =
-            arguments.first == ServeCommand._commandName
-            && !StandardStream.isInteractive(STDERR_FILENO)
+        let isLogged = isLogged(arguments)
         let familiar = FamiliarWords.option(in: fact ?? "", of: command, arguments)
         let diagnosis = Diagnosis(
             .error, "usage",

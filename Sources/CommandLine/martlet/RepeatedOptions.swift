@@ -1,5 +1,5 @@
-/// Warns of an option that takes one value, but is given several. The parser silently keeps the
-/// last one, so `delete --prefix a/ --prefix b/` leaves `a/`.
+/// Refuses an option that takes one value, but is given several. The parser silently keeps the
+/// last one, so `delete --prefix a/ --prefix b/` would leave `a/`.
 internal import ArgumentParser
 internal import Base
 internal import CommandSupport
@@ -7,12 +7,18 @@ internal import Settings
 internal import Terminal
 
 enum RepeatedOptions {
-    static func warnings(for command: any ParsableCommand.Type) throws -> [Diagnosis] {
-        let given = values(in: ProgramArguments.words)
-        let repeated = given.filter { $0.value.count > 1 }.keys.sorted()
-        guard !repeated.isEmpty else { return [] }
-        return try repeated.filter(singleOptions(of: command).contains).compactMap {
-            .ignored(["an earlier \($0)"], "beside the last one", advice: "give \($0) once")
+    static func refuse(
+        in arguments: [String], to command: any ParsableCommand.Type, format: LogFormat
+    ) throws {
+        let given = values(in: arguments)
+        guard given.values.joined().count > 1 else { return }
+        for option in try command.options() where !option.isRepeating {
+            guard Set(option.names.flatMap { given[$0] ?? [] }).count > 1 else { continue }
+            let name = option.names.first { $0.hasPrefix("--") } ?? option.names[0]
+            let refusal = Diagnosis(
+                .error, "option_repeated", "\(name) takes one value, but is given several",
+                advice: "the same with one \(name)   # or run the command once for each value")
+            throw CommandFailure(refusal, .usage, format: format)
         }
     }
 
@@ -27,14 +33,18 @@ enum RepeatedOptions {
         }
         return values
     }
+}
 
-    /// Only the parser's description for tools says which options may be repeated.
-    private static func singleOptions(of command: any ParsableCommand.Type) throws -> Set<String> {
-        let description = try AnswerObject(Bytes(command._dumpHelp().utf8)).object("command")
-        let options = (description?.objects("arguments") ?? []).filter {
-            $0.text("kind") == "option" && $0.flag("isRepeating") == false
+extension ParsableCommand {
+    /// The options that take a value. Only the parser's description for tools lists them.
+    static func options() throws -> [(names: [String], isRepeating: Bool)] {
+        let description = try AnswerObject(Bytes(_dumpHelp().utf8)).object("command")
+        let options = description?.objects("arguments").filter { $0.text("kind") == "option" }
+        return (options ?? []).map { option in
+            let names = option.objects("names").map {
+                ($0.text("kind") == "long" ? "--" : "-") + ($0.text("name") ?? "")
+            }
+            return (names, option.flag("isRepeating") == true)
         }
-        let names = options.flatMap { $0.objects("names") }
-        return Set(names.map { ($0.text("kind") == "long" ? "--" : "-") + ($0.text("name") ?? "") })
     }
 }

@@ -30,12 +30,13 @@ INDEXES = {
 
 
 def load_raw_keys(cluster: Cluster) -> None:
-    size = ("--keys", 2000, "--scan-limit", 100, "--duration", "1s", "--warmup", "0s")
+    size = ("--keys", 2000, "--duration", "1s", "--warmup", "0s")
     http1, http2 = ("--connections", 32), ("--http", 2, "--connections", 4, "--streams", 8)
     cluster.command("bench", "--load", *size)
     for node, http in zip(cluster, (http1, http1, http2), strict=True):
-        for workload in ("get", "put", "scan", "batch"):
-            cluster.command("bench", "--workload", workload, *size, *http, through=node)
+        for workload in ("get", "put", "scan --scan-limit 100", "batch"):
+            options = workload.split()
+            cluster.command("bench", "--workload", *options, *size, *http, through=node)
 
 
 def send_round(client: Client, keys: list[str], age: int) -> None:

@@ -9,7 +9,7 @@ MARTLET_PROGRAM names the program, and MARTLET_PATIENCE multiplies every wait an
 
 from .client import Client, Response, encode, send, target
 from .cluster import Cluster
-from .node import CORES, LOOPS, SMALL, Node
+from .node import CORES, LOOPS, SMALL, Node, without_overridden
 from .ports import free_port, refusing_address
 from .programs import Programs
 from .regions import is_system, voters
@@ -34,5 +34,5 @@ __all__ = [
     "CORES", "LOOPS", "MIB", "PROGRAM", "ROOT", "SEED", "SMALL", "WAIT_SECONDS", "Client",
     "Cluster", "Failure", "Node", "Programs", "Response", "clean_environment", "encode",
     "environment", "free_port", "guarantee", "is_system", "patience", "refusing_address", "require",
-    "require_program", "send", "target", "until", "verdict", "voters",
+    "require_program", "send", "target", "until", "verdict", "voters", "without_overridden",
 ]  # fmt: skip

@@ -24,6 +24,24 @@ CORES = ("--cores", str(LOOPS))
 SMALL = (*CORES, "--cache-size", "64MiB")
 # Enough of a log for the report of a crash.
 TAIL_BYTES = 16 << 10
+# The options of a node that take several values.
+LISTS = ("--listen", "--allow-host", "--allow-origin", "--join", "--label")
+
+
+def without_overridden(words):
+    """Keeps the last value of each option, because the program refuses two."""
+    groups = []
+    for word in words:
+        if not groups or str(word).startswith("--"):
+            groups.append([])
+        groups[-1].append(word)
+    names = [str(group[0]).partition("=")[0] for group in groups]
+    return [
+        word
+        for place, (name, group) in enumerate(zip(names, groups, strict=True))
+        if name in LISTS or name not in names[place + 1 :]
+        for word in group
+    ]
 
 
 class Node:
@@ -80,8 +98,8 @@ class Node:
 
     def command(self):
         address = f"127.0.0.1:{self.port}"
-        options = self.options if "--cores" in self.options else [*self.cores, *self.options]
-        return [self.program, "serve", "--data-dir", self.data, "--listen", address, *options]
+        options = ["--data-dir", self.data, "--listen", address, *self.cores, *self.options]
+        return [self.program, "serve", *without_overridden(options)]
 
     def launch(self):
         """Starts the process, and does not wait for it."""

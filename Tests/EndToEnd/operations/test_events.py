@@ -27,8 +27,9 @@ def await_written(node, name):
     until(lambda: file.exists() and f'"event":"{name}"' in file.read_text(), f"{name} on disk")
 
 
-def bundle(cluster, path):
-    cluster.command("bundle", path)
+def bundle(cluster, path, status=0):
+    done = cluster.run("bundle", path)
+    assert done.returncode == status, done.stderr
     with tarfile.open(path) as archive:
         return {each.name: json.load(archive.extractfile(each)) for each in archive}
 
@@ -68,7 +69,7 @@ def test_an_outage_is_found_after_all_nodes_were_killed_and_without_a_majority(
         assert send(first.url, "GET", path).status == 401
         assert send(first.url, "GET", path, secret=monitor).status == 403
     listed = cluster.run("events", "--since", "1h", "--limit", "1000")
-    assert "stores 2, 3 did not answer" in listed.stderr
+    assert listed.returncode == 75 and "stores 2, 3 did not answer" in listed.stderr
     rows = [line.split("\t") for line in listed.stdout.splitlines()]
     assert [row[0] for row in rows] == sorted((row[0] for row in rows), reverse=True)
     assert any(row[3] == "peer_lost" and "store=3" in row[4] for row in rows)
@@ -76,7 +77,7 @@ def test_an_outage_is_found_after_all_nodes_were_killed_and_without_a_majority(
     assert [row[3] for row in rows].count("unclean_start") == 1
     assert "peer_lost" not in first.log.read_text()
     assert first.send("GET", "/v1/events?store=3").status == 503
-    files = bundle(cluster, tmp_path / "outage.tar.gz")
+    files = bundle(cluster, tmp_path / "outage.tar.gz", status=75)
     assert set(files) == {"store-1.json", "missing.json"}
     assert files["missing.json"]["missing_stores"] == ["2", "3"]
 

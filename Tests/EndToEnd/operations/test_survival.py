@@ -30,7 +30,7 @@ def report(node, header, age=None):
 
 
 def await_event(cluster, name):
-    cluster.until(lambda: name in cluster.command("events"), name)
+    cluster.until(lambda: name in cluster.run("events").stdout, name)
 
 
 def await_three_voters(cluster):

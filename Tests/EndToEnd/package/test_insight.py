@@ -101,7 +101,7 @@ def test_a_node_without_replicas_knows_the_load_and_sizes_of_all(new_cluster):
 
     second.kill()
     assert third.get("/v1/load")["missing_stores"] == ["2"]
-    assert "the load of store 2 is not included" in run(third, "top").stderr
+    assert "store 2 did not answer" in run(third, "top", status=75).stderr
     (lower,), is_partial = sizes(third, "big/")
     assert 50_000 < lower < 51_000 and is_partial
     assert sizes(third, "big/0")[1] is False

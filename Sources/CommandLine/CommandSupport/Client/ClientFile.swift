@@ -1,8 +1,7 @@
 /// The settings file of the client commands, which MARTLET_CONFIG names.
 ///
-/// Only nodes require this file. Clients warn and treat it as empty if it is missing or unreadable,
-/// for example because it belongs to the service's user.
-internal import Glibc
+/// A command refuses a file that it cannot use, because that may name another node than the
+/// default, or the key of an archive.
 package import Settings
 internal import Terminal
 
@@ -20,49 +19,37 @@ package enum ClientFile {
         }
     }()
 
-    /// The parsed file. Its first use warns of all that is ignored. A command that refuses an
-    /// invalid file has ended before that use.
-    private static let file: SettingsFile? = {
-        switch content {
-        case .success(let file):
-            for warning in file.map({ UnknownNames.warnings(about: $0) }) ?? [] {
-                report(warning, format: .text)
-            }
-            return file
-        case .failure(let error):
-            var reason = error.fact
-            // Only the line is named, because the description of a syntax error may quote a value.
-            if case .syntax(_, let line, _) = error { reason = "line \(line) is invalid" }
-            let fact = TextTable.printable("the file in MARTLET_CONFIG is ignored: \(reason)")
-            report(Diagnosis(.warning, error.code, fact, advice: error.advice), format: .text)
-            return nil
-        }
-    }()
-
     /// The value of a variable or, if that is not set, of the file.
     package static func value(of setting: ClientSetting) -> String? {
-        let stated = file.flatMap(setting.text)
-        return environmentVariables()[setting.variable] ?? stated
+        // `requireReadable` reports the error before a command acts on any value.
+        environmentVariables()[setting.variable] ?? (try? content.get()).flatMap(setting.text)
     }
 
-    /// Fails if the file exists, and cannot be read or parsed.
+    /// Fails if the file cannot be read or parsed, or has an unknown key.
     package static func requireReadable() throws(CommandFailure) {
-        if case .failure(let error) = content, case .syntax = error {
-            throw CommandFailure(.settings(error), format: .text)
+        do throws(SettingsError) {
+            if let file = try content.get() { try refuseUnknownKeys(in: file) }
+        } catch {
+            var (fact, advice) = (error.fact, error.advice)
+            // Only the line is named, because the description of a syntax error may quote a value.
+            if case .syntax(let path, let line, _) = error {
+                fact = "\(path), line \(line) is invalid"
+            }
+            if case .unreadable = error { advice += "   # or unset MARTLET_CONFIG" }
+            throw CommandFailure(.configuration, error.code, fact, advice: advice)
         }
-        guard let path = environmentVariables()["MARTLET_CONFIG"], access(path, R_OK) != 0,
-            case let error = SystemError.last, error.number != ENOENT
-        else { return }
-        throw CommandFailure(
-            .configuration, "input_unreadable", "\(path): \(error.reason)",
-            advice: "ls -l \(shellQuoted(path))   # or unset MARTLET_CONFIG")
     }
 
-    /// Fails if the file cannot be parsed, because it may name another node than the default.
-    static func check() throws(CommandFailure) {
-        guard case .failure(let error) = content, case .syntax = error,
-            environmentVariables()[ClientSetting.url.variable] == nil
-        else { return }
-        throw CommandFailure(.settings(error), format: .text)
+    private static func refuseUnknownKeys(in file: SettingsFile) throws(SettingsError) {
+        for entry in file.entries {
+            var single = file
+            single.entries = [entry]
+            do throws(SettingsError) {
+                _ = try LayeredSettings(flags: [:], environment: [:], file: single)
+            } catch {
+                // The values of a node's settings do not concern other commands.
+                if case .unknownKey = error { throw error }
+            }
+        }
     }
 }

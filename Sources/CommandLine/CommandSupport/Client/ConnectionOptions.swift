@@ -2,6 +2,7 @@
 package import ArgumentParser
 internal import Base
 package import HTTPCore
+internal import MartletClient
 internal import Settings
 internal import Terminal
 
@@ -112,7 +113,8 @@ package struct TrustOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "Certificates of the authorities to trust, in PEM form. Needed for https if the "
-                + "system does not trust the issuer of the node's certificate. "
+                + "system does not trust the issuer of the node's certificate. With it, an "
+                + "address without a scheme means https. "
                 + "[MARTLET_TLS_CA, else the system's]", valueName: "file"),
         completion: .file())
     package var tlsCa: String?
@@ -123,7 +125,17 @@ package struct TrustOptions: ParsableArguments {
 
     package init() {}
 
-    /// Warns if the user expects TLS, but an address has none.
+    /// An address that `origins` accepts, for advice.
+    package var exampleURL: String {
+        authorities == nil ? "http://127.0.0.1:7171" : "https://HOST:7171"
+    }
+
+    /// The addresses in a list with commas. With an authority, only loopback may be without TLS.
+    package func origins(in list: String) throws(ClientError) -> [Origin] {
+        try NodeAddresses.origins(in: list, hasAuthority: authorities != nil)
+    }
+
+    /// Warns if an address on loopback is without TLS, so that the authority is not used.
     /// - Parameter areSettings: whether the addresses are from a variable or the file. Otherwise
     ///   the authorities that are set there may be meant for another cluster.
     package func warnIfUnused(at origins: [Origin], areSettings: Bool = false) {

@@ -51,7 +51,7 @@ package struct NodeClient {
     package init(
         _ url: String?, _ rules: ClientRules, usage: String = "--url", isAboutOneNode: Bool = false
     ) throws(CommandFailure) {
-        if url == nil { try ClientFile.check() }
+        try ClientFile.requireReadable()
         timeout = try rules.duration()
         try rules.trusted.check()
         asked = url
@@ -63,23 +63,25 @@ package struct NodeClient {
         options.trust = rules.trusted.trust
         let tokens = try rules.token.source()
         if tokens == nil { options.authorization = try rules.token.authorization() }
+        let origins: [Origin]
         do throws(ClientError) {
-            let origins = try NodeAddresses.origins(in: text)
-            rules.trusted.warnIfUnused(
-                at: origins, areSettings: url == nil && ClientFile.value(of: .url) != nil)
-            warnOfIgnored(
-                ["a second address": isAboutOneNode && url != nil && origins.count > 1],
-                "on a command about one node", advice: "run the command for each address")
-            nodes = NodeAddresses(
-                origins.prefix(isAboutOneNode ? 1 : origins.count).map {
-                    HTTPClient($0, options: options)
-                }, tokens: tokens)
+            origins = try rules.trusted.origins(in: text)
         } catch {
             throw CommandFailure(
                 Diagnosis(
-                    .error, "invalid_url", "\(error)", advice: "\(usage) http://127.0.0.1:7171"),
+                    .error, "invalid_url", "\(error)",
+                    advice: "\(usage) \(rules.trusted.exampleURL)"),
                 url == nil ? .configuration : .usage)
         }
+        try refuseIgnored(
+            ["a second address": isAboutOneNode && url != nil && origins.count > 1],
+            "on a command about one node", advice: "run the command for each address")
+        rules.trusted.warnIfUnused(
+            at: origins, areSettings: url == nil && ClientFile.value(of: .url) != nil)
+        nodes = NodeAddresses(
+            origins.prefix(isAboutOneNode ? 1 : origins.count).map {
+                HTTPClient($0, options: options)
+            }, tokens: tokens)
         deadline = .now + timeout
     }
 
@@ -229,8 +231,9 @@ package struct NodeClient {
     /// finds out. It is sent over loopback only: elsewhere an attacker who breaks the handshake
     /// could make this program recommend cleartext.
     private func speaksClear(_ error: ClientError) async -> Bool {
-        let isHere = ["localhost", "::1"].contains(origin.host) || origin.host.hasPrefix("127.")
-        guard case .tlsFailed = error, origin.scheme == .https, isHere else { return false }
+        guard case .tlsFailed = error, origin.scheme == .https, origin.isLoopback else {
+            return false
+        }
         do throws(ClientError) {
             var options = ClientOptions()
             options.connectTimeout = NodeClient.connectTimeoutMax

@@ -85,7 +85,7 @@ struct BenchCommand: AsyncParsableCommand {
             if !condition { throw ValidationError(message) }
         }
         try demand(
-            (url == nil) != (urlOption == nil),
+            (url == nil) != (urlOption == nil) && (target == .file || !place.contains(",")),
             "Give the server once, as in http://127.0.0.1:7171.")
         try demand(http == 1 || http == 2, "--http is 1 or 2.")
         try demand((1...20_000).contains(connections), "--connections is 1 to 20000.")
@@ -109,7 +109,7 @@ struct BenchCommand: AsyncParsableCommand {
 
     func run() async throws {
         let plan = try makePlan()
-        warnOfIgnoredOptions(at: plan.origin)
+        try checkOptions(at: plan.origin)
         writeLine(headline(plan), to: STDERR_FILENO)
         let report: LoadOutcome
         do throws(LoadError) {
@@ -119,11 +119,12 @@ struct BenchCommand: AsyncParsableCommand {
         } catch {
             throw failure(error)
         }
-        // A run without a successful request is not a measurement.
-        let status = report.record.completed == 0 ? ExitStatus.no : .success
+        // A run without a successful request, or with missing keys, is not a measurement.
+        let missing = missingKeys(report.record)
+        let status = report.record.completed == 0 || missing != nil ? ExitStatus.no : .success
         let text = json ? BenchText.json(plan, report) : BenchText.table(report)
         emit(Bytes(text.utf8), before: status)
-        if let hint = missingKeys(report.record) { CommandSupport.report(hint, format: .text) }
+        if let missing { CommandSupport.report(missing, format: .text) }
         if status != .success { throw CommandFailure(status) }
     }
 
@@ -132,7 +133,7 @@ struct BenchCommand: AsyncParsableCommand {
         guard target == .martlet, let missed = record.statuses[404], missed > 0 else { return nil }
         let share = record.completed == 0 ? "none" : "not all"
         return Diagnosis(
-            .warning, "keys_missing",
+            .error, "keys_missing",
             "the store holds \(share) of the \(keys) keys that it reads: "
                 + "\(missed) answers are 404",
             advice: adviceToLoad)
@@ -143,31 +144,32 @@ struct BenchCommand: AsyncParsableCommand {
         return load ? "--keys \(keys)   # as many as were loaded" : "martlet \(words) --load"
     }
 
-    private func warnOfIgnoredOptions(at origin: Origin) {
-        warnOfIgnored(
+    private func checkOptions(at origin: Origin) throws(CommandFailure) {
+        try refuseIgnored(
             [
                 "--scan-limit": scanLimit != Self.scanLimitDefault && workload != .scan,
                 "--batch-size": batchSize != Self.batchSizeDefault && workload != .batch,
             ], "on this --workload")
         trusted.warnIfUnused(at: [origin])
         if origin.scheme == .https {
-            warnOfIgnored(["--tls-ca": trusted.tlsCa != nil && insecure], "with --insecure")
+            try refuseIgnored(["--tls-ca": trusted.tlsCa != nil && insecure], "with --insecure")
         } else {
             warnOfIgnored(["--insecure": insecure], "on an address without TLS")
         }
     }
 
     private func makePlan() throws(CommandFailure) -> LoadPlan {
+        try ClientFile.requireReadable()
         var plan: LoadPlan
         do throws(ClientError) {
             let (origin, path) = try Origin.parse(place)
-            plan = LoadPlan(origin: target == .file ? origin : try Origin.parse(base: place))
+            // The path of a file is no base of other paths.
+            let server = place.contains("://") ? "\(origin)" : origin.authority
+            plan = LoadPlan(origin: try trusted.origins(in: target == .file ? server : place)[0])
             plan.path = path
         } catch {
             throw CommandFailure(
-                Diagnosis(
-                    .error, "invalid_url", "\(error)", advice: "martlet bench http://127.0.0.1:7171"
-                ), .usage)
+                .usage, "invalid_url", "\(error)", advice: "martlet bench \(trusted.exampleURL)")
         }
         plan.options.version = http == 2 ? .http2 : .http1
         if !insecure { try trusted.check() }

@@ -132,26 +132,28 @@ struct ListRegionsCommand: AsyncParsableCommand {
             query = try form.parameter("key", key) + "&space=\(space.word)"
         } else {
             try refuseIgnored(["--kv": keys.kv, "--raw": keys.raw], "without --key")
-            form.warnIfIgnored(by: output)
+            try form.refuseIfIgnored(by: output)
         }
         var regions: [AnswerObject] = []
+        var isPartial = false
         while let parameter = query {
             let target = "/v1/regions" + (parameter.isEmpty ? "" : "?" + parameter)
             let body = try await server.call("GET", Bytes(target.utf8), json: output.isJSON).body
             if output.isDocument { try output.emitDocument(body, isFirst: regions.isEmpty) }
             let page = try AnswerObject(body, of: server.origin)
             regions += page.objects("regions")
-            if page.flag("partial") == true, !output.isDocument {
-                let fact =
-                    "the leader of region 1 has not answered, so these are only the regions "
-                    + "of \(server.origin)"
-                report(
-                    Diagnosis(.warning, "no_leader", fact, advice: server.command("stores")),
-                    format: .text)
-            }
+            if page.flag("partial") == true { isPartial = true }
             query = page.text("next_cursor").map { "cursor=" + percentEncoded($0) }
         }
-        guard !output.isDocument else { return }
+        if !output.isDocument { await printTable(of: regions, at: server) }
+        guard isPartial else { return }
+        throw server.incomplete(
+            "no_leader",
+            "the leader of region 1 has not answered, so these are only the regions of "
+                + "\(server.origin)")
+    }
+
+    private func printTable(of regions: [AnswerObject], at server: NodeClient) async {
         let load = await ClusterLoad.ifAvailable(at: server)
         let counts = Dictionary(load?.regions.map { ($0.text("region_id"), $0) } ?? []) { $1 }
         var table = Self.table(regions, form)

@@ -58,10 +58,22 @@ struct TextForm: ParsableArguments {
     /// Bytes as this command prints them.
     func text(_ bytes: Bytes) -> Bytes { base64 ? Base64.encode(bytes) : bytes }
 
-    /// Warns that `--base64` has no effect on a command that takes no key and prints the node's
-    /// document unchanged.
-    func warnIfIgnored(by output: OutputOptions) {
-        warnOfIgnored(["--base64": base64 && output.isDocument], "on this command's JSON or YAML")
+    /// Refuses `--base64` on a command that takes no key and prints the node's document unchanged.
+    func refuseIfIgnored(by output: OutputOptions) throws(CommandFailure) {
+        try refuseIgnored(
+            ["--base64": base64 && output.isDocument], "on this command's JSON or YAML")
+    }
+
+    /// Refuses a prefix such as `users/{sub}/`, which would silently match no key.
+    func refuseVariable(in prefix: String?) throws(CommandFailure) {
+        guard !base64, let variable = Key(Bytes((prefix ?? "").utf8)).apparentVariable else {
+            return
+        }
+        throw CommandFailure(
+            .usage, "variable_is_literal",
+            "\(variable) would match only keys with these braces, because only the rights of a "
+                + "token for JWTs have variables",
+            advice: "end the prefix before the braces; or give it with --base64 to mean them")
     }
 }
 

@@ -101,10 +101,9 @@ struct CreateIndexCommand: AsyncParsableCommand {
         var response = try await server.call(
             "PUT", request.target, headers: [ClientHeader("content-type", "application/json")],
             body: try definition(of: prefix), changes: .indexes, json: json)
-        warnOfVariable(in: [prefix])
         if !noWait { response = try await request.wait(while: "building") }
         let index = try AnswerObject(response.body, of: server.origin)
-        if Key(prefix).apparentVariable == nil { index.reportWarning() }
+        index.reportWarning()
         if let failure = request.failure(of: index, form, next: "repeat the command") {
             throw failure
         }
@@ -124,7 +123,7 @@ struct ListIndexesCommand: AsyncParsableCommand {
 
     func run() async throws {
         let server = try connection.connect(to: .versioned)
-        form.warnIfIgnored(by: output)
+        try form.refuseIfIgnored(by: output)
         let body = try await server.call("GET", server.target("indexes"), json: output.isJSON).body
         if output.isDocument { return try output.emitDocument(body) }
         var table = TextTable("name", "state", "built", "unique", "prefix", "columns")

@@ -55,14 +55,11 @@ struct BundleCommand: AsyncParsableCommand {
         if case .failure(let error) = output.write(archive.bytes, until: .now + server.timeout) {
             throw output.failure(error, elsewhere: server.command("bundle", "/tmp/support.tar.gz"))
         }
-        for (store, reason) in missing {
-            let fact = TextTable.printable("the bundle lacks store \(store): \(reason)")
-            report(
-                Diagnosis(.warning, "stores_missing", fact, advice: server.command("stores")),
-                format: .text)
-        }
-        guard count > 0 else { throw CommandFailure(.unreachable) }
         writeLine("saved \(counted(count, "report", "reports")) in \(file)", to: STDERR_FILENO)
+        guard !missing.isEmpty else { return }
+        let parts = missing.map { "store \($0.store): \($0.reason)" }
+        throw server.incomplete(
+            "stores_missing", "the bundle lacks " + parts.joined(separator: "; "))
     }
 
     private static func json(of missing: [(store: String, reason: String)]) -> Bytes {

@@ -13,7 +13,7 @@ struct ClusterLoad {
     let subjects: [AnswerObject]
     let clients: [AnswerObject]
     private let seconds: UInt64
-    private let missingStores: [String]
+    let missingStores: [String]
 
     init(_ body: Bytes, of origin: Origin) throws(CommandFailure) {
         let answer = try AnswerObject(body, of: origin)

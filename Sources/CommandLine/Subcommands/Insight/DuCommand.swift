@@ -53,18 +53,20 @@ struct DuCommand: AsyncParsableCommand {
         for space in space.map({ [$0] }) ?? Space.allCases {
             all.append(try await measure(start, in: space))
         }
-        if output.isDocument { return try output.emitDocument(document(all)) }
-        emit(Bytes(table(all, under: start).text(aligned: output.isAligned).utf8))
+        if output.isDocument {
+            try output.emitDocument(document(all))
+        } else {
+            emit(Bytes(table(all, under: start).text(aligned: output.isAligned).utf8))
+        }
         let server = try connection.connect()
-        if all.contains(where: \.isTruncated) {
+        if !output.isDocument, all.contains(where: \.isTruncated) {
             let fact = "only the first folders are listed; the total includes the others"
             let advice = server.command("du PREFIX", because: "with a longer prefix")
             report(Diagnosis(.warning, "folders_omitted", fact, advice: advice), format: .text)
         }
         if all.contains(where: \.isPartial) {
             let fact = "some regions were not measured exactly once, so the sizes may be wrong"
-            let advice = server.command("stores", because: "if all are up, repeat the command")
-            report(Diagnosis(.warning, "sizes_partial", fact, advice: advice), format: .text)
+            throw server.incomplete("sizes_partial", fact)
         }
     }
 

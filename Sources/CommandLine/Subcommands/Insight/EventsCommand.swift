@@ -31,9 +31,10 @@ struct EventsCommand: AsyncParsableCommand {
         let query = filter.query(["event": event, "level": problems ? "warning" : nil])
         let target = Bytes(("/v1/events" + query).utf8)
         let body = try await server.call("GET", target, json: output.isJSON).body
-        if output.isDocument { return try output.emitDocument(body) }
-        let answer = try AnswerObject(body, of: server.origin)
-        defer { warnOfMissingStores(answer) }
+        try server.show(body, output) { printTable(of: $0) }
+    }
+
+    private func printTable(of answer: AnswerObject) {
         let events = answer.objects("events")
         if events.isEmpty, output.isAligned { return printLine("no event matches") }
         var table = TextTable("time", "store", "level", "event", "message")

@@ -64,13 +64,28 @@ struct InquiryOptions: ParsableArguments {
     }
 }
 
-func warnOfMissingStores(_ answer: AnswerObject) {
-    let stores = answer.texts("missing_stores")
-    guard !stores.isEmpty else { return }
-    let names = TextTable.printable(stores.joined(separator: ", "))
-    report(
-        Diagnosis(
-            .warning, "stores_missing",
-            "\(stores.count == 1 ? "store" : "stores") \(names) did not answer",
-            advice: "martlet stores   # shows whether they run"), format: .text)
+extension NodeClient {
+    /// Fails a command that has printed a partial result, so that no script takes it for the whole.
+    /// The message goes to standard error also with `--json`, whose document is complete.
+    func incomplete(_ code: String, _ fact: String) -> CommandFailure {
+        let advice = command("stores", because: "if all are up, repeat the command")
+        report(Diagnosis(.error, code, TextTable.printable(fact), advice: advice), format: .text)
+        return CommandFailure(.tryAgain)
+    }
+
+    /// Fails after a result that lacks the parts of these stores.
+    func requireAnswers(of missing: [String]) throws(CommandFailure) {
+        guard !missing.isEmpty else { return }
+        let stores = (missing.count == 1 ? "store " : "stores ") + missing.joined(separator: ", ")
+        throw incomplete("stores_missing", "\(stores) did not answer")
+    }
+
+    /// Prints a response to which every store contributes, as a document or with `printTable`.
+    func show(
+        _ body: Bytes, _ output: OutputOptions, printTable: (AnswerObject) -> Void
+    ) throws(CommandFailure) {
+        let answer = try AnswerObject(body, of: origin)
+        if output.isDocument { try output.emitDocument(body) } else { printTable(answer) }
+        try requireAnswers(of: answer.texts("missing_stores"))
+    }
 }

@@ -69,8 +69,10 @@ struct LogCommand: AsyncParsableCommand {
             headers: changes ? [ClientHeader("content-type", "application/json")] : [],
             body: changes ? Bytes(change.text.utf8) : nil, json: output.isJSON
         ).body
-        if output.isDocument { return try output.emitDocument(body) }
-        let answer = try AnswerObject(body, of: server.origin)
+        try server.show(body, output) { printTable(of: $0) }
+    }
+
+    private func printTable(of answer: AnswerObject) {
         var table = TextTable("store", "level", "slow", "until")
         for store in answer.objects("stores") {
             table.add(
@@ -78,7 +80,6 @@ struct LogCommand: AsyncParsableCommand {
                 "\(store.number("slow_ms") ?? 0)ms", store.text("expires_at") ?? "-")
         }
         emit(Bytes(table.text(aligned: output.isAligned).utf8))
-        warnOfMissingStores(answer)
     }
 
     /// A bare number is refused, because `--slow 50` would mean seconds.

@@ -33,7 +33,7 @@ struct ListQuotasCommand: AsyncParsableCommand {
 
     func run() async throws {
         let server = try connection.connect()
-        form.warnIfIgnored(by: output)
+        try form.refuseIfIgnored(by: output)
         let body = try await server.call("GET", Bytes("/v1/quotas".utf8), json: output.isJSON).body
         if output.isDocument { return try output.emitDocument(body) }
         var table = TextTable("name", "used", "limit", "share", "state", "keys")
@@ -81,16 +81,13 @@ struct SetQuotaCommand: AsyncParsableCommand {
         var json = JSONWriter()
         json.beginObject()
         json.member("space", space)
-        json.twin("prefix", "prefix_base64", prefix)
+        json.twin("prefix", "prefix_base64", prefix, alwaysBase64: form.base64)
         json.member("bytes", ByteSize(size)?.bytes ?? 0)
         json.endObject()
         _ = try await connection.connect().call(
             "PUT", Bytes("/v1/quotas/\(percentEncoded(name))".utf8),
             headers: [ClientHeader("content-type", "application/json")], body: json.bytes,
             changes: .quotas)
-        warnOfVariable(
-            in: [prefix],
-            advice: "end the prefix before the braces, and give the token --write-bytes-per-day")
     }
 }
 

@@ -92,9 +92,12 @@ struct RequestList: ParsableArguments {
         let server = try connection.connect()
         let target = path + filter.query(["token": token, "watches": watches ? "true" : nil])
         let body = try await server.call("GET", Bytes(target.utf8), json: output.isJSON).body
-        if output.isDocument { return try output.emitDocument(body) }
-        let answer = try AnswerObject(body, of: server.origin)
-        defer { warnOfMissingStores(answer) }
+        try server.show(body, output) { printTable(of: $0, columns: columns, ifEmpty: ifEmpty) }
+    }
+
+    private func printTable(
+        of answer: AnswerObject, columns: KeyValuePairs<String, String>, ifEmpty: String
+    ) {
         let requests = answer.objects("requests")
         if requests.isEmpty, output.isAligned { return printLine(ifEmpty) }
         var table = TextTable(

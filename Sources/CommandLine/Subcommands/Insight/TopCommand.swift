@@ -45,13 +45,16 @@ struct TopCommand: AsyncParsableCommand {
 
     func run() async throws {
         let server = try connection.connect()
-        form.warnIfIgnored(by: output)
+        try form.refuseIfIgnored(by: output)
         let isLive = !once && output.isAligned && StandardStream.canErase(STDOUT_FILENO)
         repeat {
             let target = ClusterLoad.target(keyCount: count)
             let body = try await server.call("GET", target, json: output.isJSON).body
-            if output.isDocument { return try output.emitDocument(body) }
             let load = try ClusterLoad(body, of: server.origin)
+            if output.isDocument {
+                try output.emitDocument(body)
+                return try server.requireAnswers(of: load.missingStores)
+            }
             let text =
                 if callers {
                     callerTable(load, count: count)
@@ -61,8 +64,9 @@ struct TopCommand: AsyncParsableCommand {
                     lines(load)
                 }
             emit(Bytes(((isLive ? Self.clearScreen : "") + text).utf8))
+            guard isLive else { return try server.requireAnswers(of: load.missingStores) }
             load.warnOfMissingStores(server)
-            if isLive { try await Task.sleep(for: Self.pause) }
+            try await Task.sleep(for: Self.pause)
         } while isLive
     }
 

@@ -33,10 +33,10 @@ import Testing
             #expect(checked.status == 0, "\(checked.messages)")
             try Data("url = \n".utf8).write(to: file)
             try #expect(reading.run().status == 78)
-            try #expect(get.with("MARTLET_CONFIG", "none").with(["--url", url]).run().status == 0)
-            // About one node, and so about the first.
+            try #expect(get.with("MARTLET_CONFIG", "none").with(["--url", url]).run().status == 78)
+            // It is about one node.
             let health = try Program("healthcheck", "--url", "\(down),\(url)").run()
-            #expect(health.status == 1)
+            #expect(health.status == 64)
         }
     }
 

@@ -1,13 +1,16 @@
-"""Commands warn of variables, settings and options without effect, and still do their work."""
+"""A command refuses input that it would ignore, and only warns if the result is the same."""
 
 import json
+import socket
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from harness import LOOPS
+from harness import WAIT_SECONDS
 
 SECRET = "a-secret-value"
 COUNT = "martlet kv count --prefix none/"
 NEW_AUTHORITY = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=a -keyout key -out ca"
+TLS_HANDSHAKE = b"\x16"
 
 
 def only_warning(run):
@@ -16,19 +19,42 @@ def only_warning(run):
     return run.messages
 
 
-@pytest.mark.parametrize("command", [COUNT, "martlet version", "martlet config validate"])
+def refusal(run):
+    assert run.messages.startswith("error[") and run.text == "", run.messages
+    assert SECRET not in run.messages
+    return run.messages
+
+
+@pytest.mark.parametrize("command", [COUNT, "martlet version"])
 @pytest.mark.parametrize(
     ("variable", "words"),
     [
         (f"MARTLET_ARCHIVE_KEY={SECRET}", "export MARTLET_ARCHIVE_KEY_FILE=FILE;"),
-        (f"MARTLET_TOKEN={SECRET}", "export MARTLET_TOKEN_FILE=FILE;"),
-        (f"MARTLET_URLS=https://{SECRET}", 'export MARTLET_URL="$MARTLET_URLS";'),
         ("MARTLET_PORT=8080", 'export MARTLET_LISTEN="127.0.0.1:$MARTLET_PORT";'),
         (f"MARTLET_ZZZ={SECRET}", "try: unset MARTLET_ZZZ"),
     ],
 )
 def test_an_unknown_variable_is_named(command, variable, words, shell):
     assert words in only_warning(shell(f"{variable} {command}"))
+
+
+@pytest.mark.parametrize(
+    ("variable", "command", "meant"),
+    [
+        ("MARTLET_TIME_OUT", COUNT, "MARTLET_TIMEOUT"),
+        ("MARTLET_TOKEN", COUNT, "MARTLET_TOKEN_FILE"),
+        ("MARTLET_CONFIGS", COUNT, "MARTLET_CONFIG"),
+        ("MARTLET_ARCHIVE_KEY", "martlet archive run kept", "MARTLET_ARCHIVE_KEY_FILE"),
+    ],
+)
+def test_a_misspelt_variable_of_the_command_is_refused(variable, command, meant, shell):
+    done = shell(f"unset {meant}; {variable}={SECRET} {command}", 78)
+    assert f"try: export {meant}=" in refusal(done)
+
+
+def test_a_misspelt_variable_is_harmless_beside_the_right_one(shell):
+    only_warning(shell(f"MARTLET_URLS={SECRET} {COUNT}"))
+    only_warning(shell(f"U=$MARTLET_URL; unset MARTLET_URL; MARTLET_URLS=a {COUNT} --url $U"))
 
 
 def test_the_names_of_other_programs_cause_no_warning(shell, tmp_path):
@@ -49,19 +75,43 @@ def test_a_watch_with_a_guard_warns_once(shell):
 @pytest.mark.parametrize("key", ["archive-key-file", "archive_keyfile", "MARTLET_ARCHIVE_KEY_FILE"])
 def test_the_advice_corrects_a_misspelled_key(key, shell, tmp_path):
     (tmp_path / "f").write_text(f'{key} = "{SECRET}"\n')
-    shell(only_warning(shell(f"MARTLET_CONFIG=f {COUNT}")).split("try: ")[1])
+    shell(refusal(shell(f"MARTLET_CONFIG=f {COUNT}", 78)).split("try: ")[1])
     assert (tmp_path / "f").read_text() == f'archive_key_file = "{SECRET}"\n'
 
 
 @pytest.mark.parametrize("name", ["missing", "invalid", "."])
-def test_an_ignored_file_is_reported(name, shell, tmp_path):
+def test_an_unusable_file_is_refused(name, shell, tmp_path):
     (tmp_path / "invalid").write_text(f"token_file = {SECRET}\n")
-    done = shell(f"MARTLET_CONFIG={name} {COUNT} --json")
-    assert "MARTLET_CONFIG is ignored" in only_warning(done)
-    assert json.loads(done.text)["count"] == 0
+    assert "error[configuration_" in refusal(shell(f"MARTLET_CONFIG={name} {COUNT}", 78))
 
 
-def test_an_authority_needs_tls(shell):
+def first_byte(server):
+    connection, _ = server.accept()
+    with connection:
+        return connection.recv(1)
+
+
+@pytest.mark.parametrize("command", ["kv get a --url", "bench --connections 1"])
+@pytest.mark.parametrize("line", ["martlet {} --tls-ca ca", "MARTLET_TLS_CA=ca martlet {}"])
+def test_an_authority_implies_tls(command, line, shell):
+    shell(NEW_AUTHORITY)
+    with socket.create_server(("127.0.0.1", 0)) as server, ThreadPoolExecutor() as pool:
+        server.settimeout(WAIT_SECONDS)
+        received = pool.submit(first_byte, server)
+        received.add_done_callback(lambda _: server.close())
+        shell(line.format(f"{command} 127.0.0.1:{server.getsockname()[1]}"), 69)
+        assert received.result() == TLS_HANDSHAKE
+
+
+@pytest.mark.parametrize("command", ["kv get a --url", "bench"])
+def test_an_authority_excludes_cleartext_beyond_loopback(command, node, shell):
+    shell(NEW_AUTHORITY)
+    # This is no loopback address, but a connection to it would stay on this machine.
+    done = shell(f"martlet {command} http://0.0.0.0:{node.port} --tls-ca ca", 64)
+    assert "https://" in refusal(done)
+
+
+def test_an_authority_is_unused_on_loopback_without_tls(shell):
     shell(NEW_AUTHORITY)
     assert "--tls-ca has no effect" in only_warning(shell("martlet du --tls-ca ca"))
     assert "MARTLET_TLS_CA has no effect" in only_warning(shell(f"MARTLET_TLS_CA=ca {COUNT}"))
@@ -71,29 +121,44 @@ def test_an_authority_needs_tls(shell):
 @pytest.mark.parametrize(
     ("command", "name"),
     [
-        (f"kv delete --prefix {SECRET} --prefix=b/ --yes", "an earlier --prefix"),
-        ("region -o json -o yaml", "an earlier -o"),
-        ("region list --base64 --json", "--base64"),
-        ("quota list --base64 --json", "--base64"),
-        ("top --base64 --json", "--base64"),
         ("kv query -c _key:text --base64", "--base64"),
         ("kv scan none/ --keys --json --value-json", "--value-json"),
-        ("kv import f --types", "--types"),
-        ("healthcheck $MARTLET_URL,http://127.0.0.1:1", "a second address"),
-        ("config validate --trace-ratio 1", "--trace-ratio"),
-        ("config show --cores 2 --cores 1", "an earlier --cores"),
-        ("config validate --token-file f", "--token-file"),
     ],
 )
-def test_an_option_without_effect_is_named(command, name, shell, tmp_path):
-    (tmp_path / "f").write_text('[{"id":1}]')
+def test_an_option_that_changes_no_result_is_named(command, name, shell):
     assert f"warning[option_ignored]: {name} has no" in only_warning(shell(f"martlet {command}"))
 
 
-def test_a_benchmark_names_the_options_of_other_workloads(shell):
-    done = shell("martlet bench http://127.0.0.1:1 --scan-limit 5 --batch-size 5 --insecure", 69)
-    assert "--scan-limit and --batch-size have no effect" in done.messages
-    assert "--insecure has no effect" in done.messages
+@pytest.mark.parametrize(
+    ("command", "name"),
+    [
+        ("region list --kv", "--kv"),
+        ("region list --base64 -o yaml", "--base64"),
+        ("quota list --base64 -o yaml", "--base64"),
+        ("index list --base64 -o yaml", "--base64"),
+        ("top --base64 -o yaml", "--base64"),
+        ("healthcheck $MARTLET_URL,$MARTLET_URL/other", "a second address"),
+        ("bench $MARTLET_URL --scan-limit 5", "--scan-limit"),
+        ("bench $MARTLET_URL --batch-size 5", "--batch-size"),
+        ("bench $(echo $MARTLET_URL | sed s/http/https/) --insecure --tls-ca ca", "--tls-ca"),
+    ],
+)
+def test_an_option_without_effect_is_refused(command, name, shell):
+    assert f"[option_ignored]: {name} has no" in refusal(shell(f"martlet {command}", 64))
+
+
+@pytest.mark.parametrize(
+    ("command", "name"),
+    [
+        (f"kv delete --prefix {SECRET} --prefix=b/ --yes", "--prefix"),
+        ("backup file --prefix orders/ --prefix users/", "--prefix"),
+        ("region -o table --output yaml", "--output"),
+        ("config show --cores 2 --cores 1", "--cores"),
+    ],
+)
+def test_two_values_for_one_option_are_refused(command, name, shell, tmp_path):
+    assert f"[option_repeated]: {name} takes" in refusal(shell(f"martlet {command}", 64))
+    assert not (tmp_path / "file").exists()
 
 
 @pytest.mark.parametrize(
@@ -108,9 +173,15 @@ def test_a_harmless_repetition_causes_no_warning(command, shell):
     assert shell(command).messages == ""
 
 
-def test_a_node_logs_a_repeated_option(start):
-    lines = map(json.loads, start(f"--cores={LOOPS + 1}").log.read_text().splitlines())
-    assert sum("an earlier --cores has no effect" in line.get("msg", "") for line in lines) == 1
+def test_a_node_logs_its_refusal_of_a_repeated_option(shell):
+    done = shell("martlet serve --listen 127.0.0.1:0 --data-dir a --data-dir b", 64)
+    assert json.loads(done.messages)["code"] == "option_repeated"
+
+
+def test_a_benchmark_with_missing_keys_fails(shell):
+    bench = "martlet bench $MARTLET_URL --duration 2s --warmup 0s --connections 1"
+    shell(f"{bench} --keys 5 --load")
+    assert "error[keys_missing]" in shell(f"{bench} --keys 10", 1).messages
 
 
 @pytest.mark.parametrize("command", ["status --check", "kv import f"])
