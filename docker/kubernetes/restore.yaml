@@ -4,7 +4,6 @@
 # from your copy of the key.
 #
 #   kubectl delete deployment martlet-archive --ignore-not-found
-#   kubectl create secret generic martlet-restore --from-file=token=admin.token   # the new admin
 #   kubectl create -f docker/kubernetes/restore.yaml
 #   kubectl logs -f job/martlet-restore     # ends with the result
 #   kubectl delete job martlet-restore
@@ -59,7 +58,8 @@ spec:
         # It needs room for the changes since the last full backup.
         - name: scratch
           emptyDir: {}
+        # The admin token of the new cluster, from martlet.yaml.
         - name: token
-          secret: {secretName: martlet-restore, defaultMode: 0440}
+          secret: {secretName: martlet-join, defaultMode: 0440}
         - name: secrets
           secret: {secretName: martlet-archive, defaultMode: 0440}

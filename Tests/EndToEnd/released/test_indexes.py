@@ -60,7 +60,7 @@ def test_it_restores_the_keys_of_backups_with_indexes(start, programs, tmp_path)
             programs.run(EARLIER, "restore", *source, "--url", old.url)
             assert old.get("/v1/kv/users/a") == {"email": "ada"}
             old.succeed("DELETE", "/v1/kv/users/a")
-        assert b"the index email=" in run([old], "restore", file).stderr
+        assert b"the index email=" in run([old], "restore", file, status=65).stderr
 
 
 def test_a_restore_declares_the_indexes_of_its_writers_full_backup(start, programs, tmp_path):

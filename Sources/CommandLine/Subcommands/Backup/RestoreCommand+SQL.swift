@@ -5,10 +5,9 @@ internal import CommandSupport
 internal import Settings
 
 extension RestoreCommand {
-    func refuseSeparation(by backup: FirstLine?, at server: NodeClient) async throws {
-        guard space != "raw", !withoutKeys, let saved = backup?.versionedRange else { return }
-        let wanted = KeyRange(prefix: Key(try form.bytes(prefix ?? "", "the prefix")))
-        let range = saved.intersection(wanted)
+    func refuseSeparation(by backup: FirstLine, at server: NodeClient) async throws {
+        guard space != "raw", !withoutKeys, let saved = backup.versionedRange else { return }
+        let range = saved.intersection(try self.range())
         guard !range.isEmpty else { return }
         try await SQLTables(at: server).refuseSeparation(in: range) {
             "--prefix \(shellQuoted($0))   # restores the whole schema, from a backup that has it"

@@ -147,6 +147,7 @@ struct RestoreCommand: AsyncParsableCommand {
         let headers = try verify(sources)
         let (first, last) = (try sources[0].beginning(), try sources[sources.count - 1].beginning())
         let plan = try await plan(first: first.header, last: last, at: given)
+        try await refuseSeparation(by: first.line, at: given)
         try await checkReplacedRawKeys(by: first.line, nil, at: given)
         let server = try await plan.protect(given)
         var outage = Outage(of: .transfer, at: server)
@@ -181,6 +182,7 @@ struct RestoreCommand: AsyncParsableCommand {
             // A later command would choose another moment, and a kill leaves no time to say so.
             let pinned = "--at \(export.header.versionText)"
             let advice = dryRun ? "" : "\nafter an interruption, repeat this command with \(pinned)"
+            try await refuseSeparation(by: beginning.line, at: given)
             try await checkReplacedRawKeys(by: beginning.line, export, at: given)
             if !withoutKeys { writeLine(export.times + advice, to: STDERR_FILENO) }
             let server = try await plan.protect(given)
