@@ -311,6 +311,9 @@ struct DeleteCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
 
     private func delete(prefix: String, at server: NodeClient) async throws {
         let bytes = try form.bytes(prefix, "the prefix")
+        try await SQLTables(at: server).refuseSeparation(in: KeyRange(prefix: Key(bytes))) { _ in
+            "use DELETE, TRUNCATE or DROP TABLE in PostgreSQL"
+        }
         var request = JSONObject()
         request.add("prefix_base64", String(decoding: Base64.encode(bytes), as: UTF8.self))
         if dryRun { request.add("dry_run", true) }
