@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from backups import arguments, run
-from harness import Node, Programs
+from harness import Node, Programs, without_overridden
 from harness.programs import Running
 
 SECOND = 1000 << 18
@@ -21,10 +21,11 @@ class Archive:
         self.words = [location, *options]
 
     def command(self, verb: str, *options: object, status: int = 0) -> subprocess.CompletedProcess:
-        return run([], "archive", verb, *self.words, *options, status=status)
+        return run([], "archive", verb, *without_overridden([*self.words, *options]), status=status)
 
     def start(self, nodes: Sequence[Node], *options: object) -> Running:
-        words = arguments(nodes, "archive", "run", *self.words, "--flush-every", "1s", *options)
+        given = without_overridden([*self.words, "--flush-every", "1s", *options])
+        words = arguments(nodes, "archive", "run", *given)
         writer = self.programs.start(*words)
         await_event(writer, "archive_started")
         return writer
@@ -41,7 +42,8 @@ class Archive:
         return self.command("export", *options).stdout
 
     def restore(self, node: Node, *options: object, status: int = 0) -> str:
-        result = run([node], "restore", "--archive", *self.words, *options, status=status)
+        given = without_overridden([*self.words, *options])
+        result = run([node], "restore", "--archive", *given, status=status)
         return (result.stdout + result.stderr).decode()
 
 
