@@ -104,15 +104,10 @@ struct UndoCommand: AsyncParsableCommand {
         }
     }
 
-    /// Looks for the keys that the user may have meant: a folder, or keys of the raw space.
+    /// Looks for the keys that the user may have meant: those that begin with the key.
     private func explainEmptyUndo(to version: String, at server: NodeClient) async throws {
-        guard let key else {
-            return await server.mentionOtherSpace(
-                [try form.parameter("prefix", prefix)], not: "restored: they have no history",
-                advice: nil)
-        }
+        guard let key else { return }
         let named = try form.key(key)
-        await server.mentionOtherSpace(named, not: "restored: it has no history")
         var request = JSONObject()
         request.add("prefix_base64", encoded(named.bytes))
         request.add("version", version)
