@@ -33,8 +33,8 @@ extension Client {
     }
 
     /// Changes members of a JSON value; see `Operation.merge`.
-    /// - Parameter onHint: gets the node's remark on a patch that has probably not done what its
-    ///   caller meant. It cannot throw, because the write has taken effect.
+    /// - Parameter onHint: gets the remark of a node of an earlier release on a mistaken patch,
+    ///   which later ones refuse. It cannot throw, because the write has taken effect.
     @discardableResult
     public func merge(
         _ key: any MartletKey, _ patch: any Encodable, create: Bool = false, ttl: Duration? = nil,

@@ -110,7 +110,7 @@ extension Client {
             public let number: Int?
             /// False if the key of a `get` or a `touch` has no value.
             public let found: Bool
-            /// The node's remark on a patch that has probably not done what its caller meant.
+            /// The remark of a node of an earlier release on a mistaken patch.
             public let hint: String?
         }
 

@@ -12,7 +12,7 @@ import { openCreation } from "./token.js";
  * @typedef {{space: string, read?: boolean, write?: boolean}} Right
  * @typedef {{name: string, role?: string, rights: Right[], requests_per_second?: number,
  *   bytes_per_second?: number, work_per_second?: number, streams?: number, audit: boolean,
- *   write_bytes_per_day?: number, expires_at?: string, jwt?: Rule, warning?: string}} Token
+ *   write_bytes_per_day?: number, expires_at?: string, jwt?: Rule}} Token
  * @typedef {{issuer: string, audience: string, audience_claim?: string,
  *   claims?: Record<string, string>}} Rule
  */
@@ -116,7 +116,7 @@ export class Access {
     const rows = (page?.tokens ?? []).map((token) => [
       [html("code", {}, token.name), token.jwt && ruleOf(token.jwt)],
       capitalised(token.role ?? "–"),
-      token.rights.length ? [...token.rights.map(rightOf), token.warning && note(token.warning)]
+      token.rights.length ? token.rights.map(rightOf)
         : token.role === "admin" ? "All keys" : "–",
       limitsOf(token), expiryOf(token),
       button("Revoke", () => openRevocation(token.name),

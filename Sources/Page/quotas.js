@@ -8,7 +8,7 @@ import { bar, button, card, empty, note, notice, state, table } from "./parts.js
 
 /**
  * @typedef {{name: string, space: string, bytes: number, used_bytes: number, measured_at?: string,
- *   exceeded: boolean, warning?: string}} Quota
+ *   exceeded: boolean}} Quota
  */
 
 const MIB = 2 ** 20;
@@ -75,8 +75,8 @@ function cellsOf(quota) {
   const prefix = shown(field(quota, "prefix"));
   return [
     html("code", {}, quota.name),
-    [html("span", { class: "bound", title: prefix }, html("span", { class: "tag" }, quota.space),
-      prefix ? html("code", {}, prefix) : "all keys"), quota.warning && note(quota.warning)],
+    html("span", { class: "bound", title: prefix }, html("span", { class: "tag" }, quota.space),
+      prefix ? html("code", {}, prefix) : "all keys"),
     stateOf(quota), bar(quota.used_bytes / quota.bytes, size(quota.used_bytes)), size(quota.bytes),
     quota.measured_at ? clock(quota.measured_at) : "–",
     [button("Change", () => openEditor(quota)), " ",

@@ -90,11 +90,14 @@ import Testing
             #expect(try await trimmed.collect().map(\.text) == [#"{"likes":7,"by.id":1}"#])
             let exact = db.query("b/", columns: "title:text, likes:int64")
             #expect(try await exact.collect().map(\.text) == [#"{"title":"Hi"," likes":8}"#])
-            for (prefix, name) in [("a/", "likes"), ("b/", " likes")] {
-                let index = try await db.createIndex(
-                    "by-\(prefix.prefix(1))", prefix: prefix, columns: "title:text, likes:int64")
-                #expect(index.columns.map(\.name) == ["title", name])
+            let columns = "title:text, likes:int64"
+            let index = try await db.createIndex("a", prefix: "a/", columns: columns)
+            #expect(index.columns.map(\.name) == ["title", "likes"])
+            // This index would have another member than the query above.
+            let error = try await failure {
+                try await db.createIndex("b", prefix: "b/", columns: columns)
             }
+            #expect(error?.status == 400)
         }
     }
 

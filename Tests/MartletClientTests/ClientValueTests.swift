@@ -111,7 +111,7 @@ import Testing
             ]
             for patch in mistakes {
                 let error = try await failure { try await db.merge("post", patch) }
-                #expect(error?.code == "invalid_argument" && error?.status == nil, "\(patch)")
+                #expect(error?.code == "invalid_argument", "\(patch)")
             }
             #expect(try await db.get("post")?.text == #"{"likes":1}"#)
         }

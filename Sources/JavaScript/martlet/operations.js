@@ -21,7 +21,7 @@ import { Entry, KeyRange, isData, toBase64, toBinary } from "./values.js";
 /** @typedef {{limit?: number, reverse?: boolean, keysOnly?: boolean}} ScanOptions */
 /**
  * @typedef {{version: string, entry?: Entry, hint?: string}} Patched It has the entry with
- *   `returnEntry`, and a hint if the patch has probably not done what its caller meant.
+ *   `returnEntry`, and a hint if a node of an earlier release has carried out a mistaken patch.
  */
 /**
  * @typedef {{op: "get" | "delete", key: Key}

@@ -148,11 +148,10 @@ export class Query {
     const { types, isGrouped, groups } = this;
     const columns = [...types].flatMap(([name, type]) => {
       if (name === "_key" && type === "text") return [];
-      const path = name.includes(".") && !this.#members.has(name) ? name : undefined;
-      if (this.#isUsed(name)) return [{ name, path, type }];
+      if (this.#isUsed(name)) return [{ name, type }];
       // A column that is only displayed accepts every value, and returns it as it is stored.
       const isTyped = name === "_key" || new Map(this.declared).has(name);
-      return isGrouped ? [] : [{ name, path, type: isTyped ? type : "json" }];
+      return isGrouped ? [] : [{ name, type: isTyped ? type : "json" }];
     });
     const prefix = toText(this.prefix);
     const common = {

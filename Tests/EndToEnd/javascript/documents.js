@@ -37,10 +37,13 @@ export async function aFailedPatchIsAnOutcome(db) {
   await fails("not_json", () => db.merge("a", {}));
 }
 
-export async function aDoubtfulPatchHasAHint(db) {
-  equal("hint" in await db.merge("a", {}, { create: true, ttl: 3600 }), false);
-  intercept(/txn/, lose);
-  equal((await db.merge("a", LIKE[0])).hint?.includes("the form of a step"), true);
+export async function aStepIsNoMerge(db) {
+  await db.put("a", {});
+  await fails("invalid_argument", () => db.merge("a", LIKE[0]));
+  equal((await db.get("a")).text, "{}");
+  const earlier = { succeeded: true, version: "1", results: [{ ok: true, hint: "A step." }] };
+  intercept(/txn/, () => new Response(JSON.stringify(earlier)));
+  equal((await db.merge("a", LIKE[0])).hint, "A step.");
 }
 
 export async function equalElementsAreRemovedFromAList(db) {

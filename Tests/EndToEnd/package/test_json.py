@@ -83,12 +83,10 @@ def test_only_the_prefix_of_an_index_in_bytes_may_look_like_a_variable(db):
     assert db.create_index("own", b"todo/{sub}/", columns={"a": "text"}).prefix == b"todo/{sub}/"
 
 
-def test_a_doubtful_patch_has_a_hint_and_stays_a_pair(proxied, proxy):
-    assert proxied.merge("a", {}, create=True, ttl=3600).hint is None
-    proxy.steps = ["lose"]
-    patched = proxied.merge("a", LIKE[0])
-    assert "the form of a step" in pickle.loads(pickle.dumps(patched)).hint
-    assert patched == (proxied.get("a").version, None)
+def test_a_step_is_no_merge(db):
+    patched = db.merge("a", {}, create=True)
+    pytest.raises(martlet.InvalidRequest, db.merge, "a", LIKE[0])
+    assert pickle.loads(pickle.dumps(patched)) == (db.get("a").version, None)
 
 
 def test_a_lost_response_repeats_no_insert_or_patch(proxied, proxy):
