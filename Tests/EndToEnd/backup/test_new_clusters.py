@@ -173,6 +173,18 @@ def test_a_refused_restore_creates_no_admin(old, site, programs):
     assert new.is_untouched()
 
 
+def test_options_that_would_have_no_effect_are_refused(programs):
+    programs.run("martlet", "backup", "saved")
+    for words in (
+        ["backup", "other", "--prefix", "users/{sub}/"],
+        ["restore", "saved", "--prefix", "users/{sub}/"],
+        ["restore", "saved", "--archive-key-file", "key"],
+        ["restore", "--abandon", "1", "--prefix", "a"],
+        ["restore", "saved", "--with-tokens", "--open"],
+    ):
+        programs.run("martlet", *words, status=64)
+
+
 def test_no_digest_of_a_backup_is_a_secret(old):
     assert old.secret.encode() not in old.saved and b"mlp_" not in old.saved
     for token in header(old.saved)["tokens"]:

@@ -113,7 +113,7 @@ struct BackupCommand: AsyncParsableCommand {
             space.map { "space=\($0)" } ?? "", protection.parameter,
             (base?.header.versionText ?? since).map { "since=\($0)" } ?? "",
         ]
-        if let prefix { warnOfVariable(in: [try form.bytes(prefix, "the prefix")]) }
+        try form.refuseVariable(in: prefix)
         let output = try BackupOutput(file)
         defer { output.discard() }
         let configuration = try await readCluster(at: server, keys)

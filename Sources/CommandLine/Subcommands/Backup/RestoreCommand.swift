@@ -132,6 +132,7 @@ struct RestoreCommand: AsyncParsableCommand {
 
     func run() async throws {
         try checkIgnoredOptions()
+        try form.refuseVariable(in: prefix)
         let server = try connection.connect(to: .versioned)
         if list { return try await listRestores(at: server) }
         if let abandon {
