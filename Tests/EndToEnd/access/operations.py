@@ -98,7 +98,7 @@ OPERATIONS = {
     "POST /v1/kv/{key}": [Case("kv:w", "/v1/kv/a/", b"1"), Case("admin", "/v1/kv/z/", b"1")],
     "POST /v1/txn": [
         Case("kv:r", "/v1/txn", {"compare": [{**KEY, "path": "/n", "op": "is_null"}]}),
-        Case("kv:rw", "/v1/txn", {"then": [{**PUT, "op": "merge"}]}),
+        Case("kv:rw", "/v1/txn", {"then": [{**PUT, "op": "merge", "value": "{}"}]}),
         Case("kv:w", "/v1/txn", {"then": [{"op": "insert", **RANGE, "value": "1"}]}),
         Case("kv:r", "/v1/txn", {"compare": COMPARE}),
         Case("kv:r", "/v1/txn", {"then": [{"op": "scan", **RANGE}, {"op": "count", **RANGE}]}),

@@ -118,7 +118,7 @@ def test_no_secret_is_in_a_response_a_log_or_a_file(tokens):
     audited = tokens.admin.create("audited", right("kv", "planted-key"), audit=True)
     peer_secret = (tokens.node.data / "PEER_SECRET").read_text().strip()
     secrets = [*tokens.secrets.values(), audited, WRONG]
-    texts = []
+    texts, backups = [], []
     for secret in (tokens.admin.secret, audited, WRONG):
         basic = base64.b64encode(f"user:{secret}".encode()).decode()
         secrets.append(basic)
@@ -127,7 +127,8 @@ def test_no_secret_is_in_a_response_a_log_or_a_file(tokens):
                 for case in OPERATIONS[operation][:1]:
                     signed = case._replace(headers={"Authorization": field})
                     answer = tokens.send(None, operation.split()[0], signed)
-                    texts += [answer.text, str(answer.headers)]
+                    (backups if operation == "GET /v1/backup" else texts).append(answer.text)
+                    texts.append(str(answer.headers))
     assert send(tokens.node, audited, "PUT /v1/kv/planted-key", b"1").status == 200
     log = tokens.node.log.read_text()
     audit = [line for line in log.splitlines() if '"event":"audit"' in line]
@@ -139,6 +140,9 @@ def test_no_secret_is_in_a_response_a_log_or_a_file(tokens):
     seen = "\n".join([*texts, log, metrics])
     digests = [hashlib.sha256(secret.encode()).hexdigest() for secret in secrets]
     assert [word for word in (*secrets, *digests, peer_secret) if word[4:] in seen] == []
+    # Only a backup has digests, and not that of the stores' secret.
+    of_stores = [peer_secret, hashlib.sha256(peer_secret.encode()).hexdigest()]
+    assert [word for word in (*secrets, *of_stores) if word[4:] in "".join(backups)] == []
     files = [path for path in tokens.node.data.rglob("*") if path.is_file()]
     stored = b"".join(path.read_bytes() for path in files)
     assert [secret for secret in secrets if secret[4:].encode() in stored] == []
