@@ -16,8 +16,6 @@ package enum KeyRoutes {
     package var group: String { word + " " }
 
     package var name: String { self == .raw ? "raw space" : "versioned space" }
-
-    package var other: KeyRoutes { self == .raw ? .versioned : .raw }
 }
 
 extension CommandFailure {
