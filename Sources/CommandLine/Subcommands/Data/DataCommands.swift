@@ -66,9 +66,11 @@ struct TextForm: ParsableArguments {
 
     /// Refuses a prefix such as `users/{sub}/`, which would silently match no key.
     func refuseVariable(in prefix: String?) throws(CommandFailure) {
-        guard !base64, let variable = Key(Bytes((prefix ?? "").utf8)).apparentVariable else {
-            return
-        }
+        if let prefix, !base64 { try Self.refuseVariable(in: prefix) }
+    }
+
+    static func refuseVariable(in text: String) throws(CommandFailure) {
+        guard let variable = Key(Bytes(text.utf8)).apparentVariable else { return }
         throw CommandFailure(
             .usage, "variable_is_literal",
             "\(variable) would match only keys with these braces, because only the rights of a "

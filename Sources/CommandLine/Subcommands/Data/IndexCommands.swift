@@ -96,6 +96,7 @@ struct CreateIndexCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+        try form.refuseVariable(in: prefix)
         let request = try IndexCall(name, connection)
         let (server, prefix) = (request.server, try form.bytes(prefix, "the prefix"))
         var response = try await server.call(

@@ -77,6 +77,7 @@ struct SetQuotaCommand: AsyncParsableCommand {
     func run() async throws {
         let space = keys.hasPrefix("kv") ? "kv" : "raw"
         let text = String(decoding: keys.utf8.dropFirst(space.count + 1), as: UTF8.self)
+        try form.refuseVariable(in: text)
         let prefix = try form.bytes(text, "the prefix")
         var json = JSONWriter()
         json.beginObject()

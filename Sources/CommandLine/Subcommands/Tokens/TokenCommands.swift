@@ -115,7 +115,10 @@ extension TokenOptions {
         for name: String, replacing stored: TokenBody, at server: NodeClient
     ) async throws -> TokenBody {
         let body = try applied(to: stored)
-        guard body["jwt"] != nil else { return body }
+        guard body["jwt"] != nil else {
+            for prefix in read + write where !base64 { try TextForm.refuseVariable(in: prefix) }
+            return body
+        }
         if body.lacksAllowance, !stored.lacksAllowance, writeBytesPerDay == nil {
             throw CommandFailure(
                 .usage, "no_allowance",
