@@ -126,10 +126,10 @@ import Testing
     @Test func aLoadOfKeysThatAreNotThereSaysSo() throws {
         try withNode { _, url, _ in
             // The duration has to include one response, even on a busy machine.
-            let load = ["bench", url, "--duration", "1s", "--warmup", "0s", "--keys", "10"]
+            let load = ["bench", url, "--duration", "1s", "--keys", "10"]
             // With a warm-up it does not begin to measure.
             for (arguments, said) in [
-                (load, "holds none of the 10 keys that it reads"),
+                (load + ["--warmup", "0s"], "holds none of the 10 keys that it reads"),
                 (load + ["--warmup", "1s"], "error[keys_missing]: none of the 10 keys exists"),
             ] {
                 let empty = try Program(arguments: arguments).run()
@@ -138,7 +138,7 @@ import Testing
                 let advice = "     try: martlet \(arguments.joined(separator: " ")) --load\n"
                 #expect(empty.messages.hasSuffix(advice), "\(empty.messages)")
             }
-            let full = try Program(arguments: load + ["--load"]).run()
+            let full = try Program(arguments: load + ["--warmup", "0s", "--load"]).run()
             #expect(full.status == 0 && !full.messages.contains("keys_missing"))
         }
     }

@@ -67,7 +67,7 @@ import Testing
     func onlyATerminalShowsProgress() throws {
         try withNode { _, url, folder in
             try lines("v").write(to: folder.appending(path: "in"))
-            let commands = #""$MARTLET" import in && "$MARTLET" export > out"#
+            let commands = #""$MARTLET" raw import in && "$MARTLET" raw export > out"#
             let plain = try runScript(commands, url, in: folder)
             #expect(plain.text == "3500 entries imported\n" && plain.messages.isEmpty)
             let shown = try shell("TERM=xterm script -qec '\(commands)' /dev/null", url, in: folder)

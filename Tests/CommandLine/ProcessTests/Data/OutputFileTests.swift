@@ -112,7 +112,7 @@ import Testing
             for name in ["-", "/dev/stdout", "/dev/fd/1"] {
                 // Standard output is a file here: to open and cut it off would lose the first line.
                 var shell = Program(
-                    "-c", "echo before; \"$0\" get a --url \(url) --file \(name)",
+                    "-c", "echo before; \"$0\" raw get a --url \(url) --file \(name)",
                     Program.binary.path
                 ).in(folder)
                 shell.executable = URL(filePath: "/bin/sh")
