@@ -45,6 +45,10 @@ def outside(node, method, path, body=None):
     return send(f"http://{OUTSIDE}:{node.port}", method, path, body).status
 
 
+def first_admin(node):
+    return f"/v1/tokens/admin-{node.get('/v1/stores')['cluster_id'][:8]}"
+
+
 def assert_protected(node):
     assert outside(node, "PUT", "/v1/kv/a", b"0") == 401
     assert outside(node, "GET", "/v1/scan") == 401
@@ -64,7 +68,7 @@ def test_a_new_cluster_has_an_admin_before_its_first_request(new_node):
     assert file.stat().st_mode & 0o777 == 0o600
     log = node.log.read_text()
     assert f'"admin_token_file":"{file}"' in log and node.secret not in log
-    assert node.send("DELETE", "/v1/tokens/admin").json()["code"] == "last_admin"
+    assert node.send("DELETE", first_admin(node)).json()["code"] == "last_admin"
 
     # Region 1 has the token too, and neither file is needed.
     node.stop()
@@ -98,7 +102,7 @@ def test_the_first_admin_gets_the_secret_of_the_token_file(new_node, token_file,
 
     # The file does not bring back a secret that has ended.
     node.secret = node.succeed("PUT", "/v1/tokens/next", {"role": "admin"})["secret"]
-    node.succeed("DELETE", "/v1/tokens/admin")
+    node.succeed("DELETE", first_admin(node))
     node.stop()
     node.start()
     until(node.is_ready, "readiness")
@@ -201,6 +205,17 @@ def test_a_node_joins_with_the_first_token(new_node):
     assert_protected(second)
     assert second.send("GET", "/v1/kv/a").text == "1"
     assert not (second.data / "admin.token").exists()
+
+
+def test_a_restore_brings_back_the_first_admin_of_a_lost_cluster(new_node, tmp_path):
+    lost, new = new_node(), new_node()
+    for node, command in (lost, "backup"), (new, "restore"):
+        node.start()
+        access = "--url", node.url, "--token-file", node.data / "admin.token"
+        done = run(PROGRAM, command, tmp_path / "backup.ndjson", *access)
+        assert done.returncode == 0, done.stderr
+    new.secret = (lost.data / "admin.token").read_text().strip()
+    assert_protected(new)
 
 
 def test_a_node_does_not_open_a_cluster_by_joining_it(new_node):

@@ -17,7 +17,9 @@ package enum FirstToken: Sendable {
     /// The node draws a secret, and writes it to a file in its data directory.
     case drawn
 
-    private static let name = "admin"
+    /// The name contains the start of the cluster's id. A restore skips a token whose name is in
+    /// use, so with a fixed name it would lose the admin of the old cluster.
+    private static func name(in cluster: String) -> String { "admin-" + cluster.prefix(8) }
 
     func write(to directory: DataDirectory, at now: WallTime) throws(StorageError) {
         let secret: String
@@ -31,8 +33,9 @@ package enum FirstToken: Sendable {
         let peers = PeerSecret.draw()
         var table = TokenTable(
             TokenTable.Head(revision: revision, peerSecret: peers, isEnforced: true))
-        table[Self.name] = Token(
-            id: revision, name: Self.name, digest: Secrets.digest(of: Bytes(secret.utf8)),
+        let name = Self.name(in: directory.identity.cluster)
+        table[name] = Token(
+            id: revision, name: name, digest: Secrets.digest(of: Bytes(secret.utf8)),
             terms: TokenTerms(role: .admin), createdAt: now)
         try directory.writeTokens(
             table.whole.encoded, peerSecret: peers.text, features: table.features)
