@@ -53,7 +53,7 @@ import Testing
         (["raw", "put", "k", "v", "--ttl", "36501d"], "must be whole seconds, from 1s to 36500d"),
         (["config", "shwo"], "error[unknown_command]: unknown command shwo. Did you mean show?"),
         (["config", "validate", "--config", ""], "--config names no file"),
-        (["help", "gte"], "error[unknown_command]: unknown command gte. Did you mean get?"),
+        (["help", "gte"], "error[unknown_command]: unknown command gte. Did you mean kv get?"),
         (["bench", "http://x", "--workload", "y"], "one of the following: get, put, mixed, "),
         (["status", "ftp://x"], "     try: martlet status http://127.0.0.1:7171"),
         (["status", "http://x", "--url", "http://y"], "The node is given twice."),

@@ -283,7 +283,7 @@ import Testing
                 "serve", "--listen", "127.0.0.1:0", "--log-format", "json"
             ).in(folder).start()
             defer { again.kill() }
-            #expect(try run(again.readyURL(), "get", "kept").text == "1")
+            #expect(try run(again.readyURL(), "raw", "get", "kept").text == "1")
         }
     }
 
