@@ -20,7 +20,7 @@ package enum SecretAccess {
         throw .unprotected(
             code: "secret_exposed",
             fact: "\(path) has a secret, and every user of this machine has access to it",
-            advice: "chmod o= \(shellQuoted(path))   # and chown it to the user of the node")
+            advice: "chmod o= \(shellQuoted(path))   # and chown it to the user who needs it")
     }
 
     private static func mode(of path: String) -> mode_t {

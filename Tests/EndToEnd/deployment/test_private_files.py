@@ -78,6 +78,17 @@ def test_a_secret_that_every_user_can_read_is_refused(node, kind):
     assert "failed" not in [check["state"] for check in doctor(node).values()]
 
 
+@pytest.mark.parametrize(
+    "command", ["backup {0}/copy --encryption-key-file", "archive run {0}/copy --archive-key-file"]
+)
+def test_nothing_is_encrypted_under_a_key_that_every_user_can_read(node, command):
+    node.start()
+    key = secret_file(node.folder / "key", KEY, 0o644)
+    done = run(PROGRAM, *command.format(node.folder).split(), key, "--url", node.url)
+    assert done.returncode == 78 and "secret_exposed" in done.stderr
+    assert not list(node.folder.glob("copy*"))
+
+
 def test_a_key_is_exposed_only_if_other_users_reach_it(node):
     node.options += exposed_option(node.folder, "store")
     for folder, file, state in [
