@@ -51,8 +51,12 @@ package final class BackupKey {
 }
 
 extension KeyRing {
-    /// - Parameter toWrite: syncs the file, so that no power failure leaves data without its key.
+    /// - Parameter toWrite: refuses a file that every user can read, and syncs any other, so that
+    ///   no power failure leaves data without its key.
     init(given path: String, toWrite: Bool) throws(CommandFailure) {
+        do throws(StartError) { if toWrite { try SecretAccess.refuseExposed(path) } } catch {
+            throw CommandFailure(error, format: .text)
+        }
         do throws(SystemError) { if toWrite { try syncFile(path) } } catch {
             let reason = "it cannot be synced: \(error.reason)"
             throw CommandFailure(
