@@ -111,7 +111,7 @@ enum Program {
     ) throws {
         // These commands report the settings of a node themselves, in the format of their output.
         let readers: [any ParsableCommand.Type] = [
-            ServeCommand.self, DoctorCommand.self, ConfigCommand.self,
+            ServeCommand.self, PlaygroundCommand.self, DoctorCommand.self, ConfigCommand.self,
         ]
         // A guarded watch is the child of a command that has already warned.
         guard !readers.contains(where: { $0._commandName == arguments.first }),
