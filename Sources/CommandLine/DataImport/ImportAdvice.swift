@@ -6,22 +6,55 @@
 ///
 /// Each command has a prefix, because the ids of two tables would otherwise be the same keys.
 internal import Base
+internal import CommandSupport
 internal import Settings
 internal import Terminal
 
 struct ImportAdvice {
-    let source: ImportInput.Source
-    var options: ImportOptions
+    var source: ImportInput.Source
+    var options: ImportOptions {
+        didSet { source.options = options }
+    }
+    /// The options of the user, without those that `ImportChoice` has added.
+    private let given: ImportOptions
     /// The start of the input.
-    var sample = Bytes()
-    /// Whether the sample is the whole input. It is false within a trial, which begins no other.
-    var canTry = false
+    let sample: Bytes
+    /// Whether it advises a trial, which begins no other.
+    private var isInTrial = false
     /// Whether rows have been stored. Other keys beside theirs would double them.
     var hasStored = false
-    /// Whether the lines above the header may be rows, which a key from that header would skip.
-    var hasRowsAboveHeader = false
 
     static let completeNote = "stores every row"
+
+    /// Reads the start of the input.
+    init(_ source: ImportInput.Source, options: ImportOptions) throws(CommandFailure) {
+        (self.source, self.options, given) = (source, options, options)
+        self.source.options = options
+        sample = try self.source.readAhead()
+    }
+
+    private var canTry: Bool { !isInTrial && !source.isStream }
+
+    /// Reads the whole input with other options. Returns nil unless each row has a key of its own.
+    /// - Parameter isEnough: ends the trial early, with the keys up to that row.
+    func trial(_ options: ImportOptions, until isEnough: (RowKeys) -> Bool = { _ in false })
+        -> RowKeys?
+    {
+        guard canTry else { return nil }
+        var (tried, seen) = (self, SeenKeys())
+        (tried.options, tried.isInTrial) = (options, true)
+        do throws(CommandFailure) {
+            var entries = try ImportEntries(tried, footer: try ImportEntries.footer(tried))
+            while let entry = try entries.next() {
+                guard seen.insert(entry.key) || options.keepLast, seen.isExact else { return nil }
+                if let keys = entries.keys, isEnough(keys) { break }
+            }
+            return entries.keys
+        } catch {
+            // If the mistake has another cause than the keys, the import itself reports it.
+            return nil
+        }
+    }
 
     /// Returns the command that reads the same input with changed options.
     func command(because reason: String? = nil, _ change: (inout ImportOptions) -> Void) -> String {
@@ -29,6 +62,14 @@ struct ImportAdvice {
         change(&options)
         return "\(source.plainCommand)\(options.words) \(source.operand)"
             + (reason.map { "   # \($0)" } ?? "")
+    }
+
+    /// The same for an option that changes the rows, so that their keys have to be chosen anew.
+    func correction(because reason: String, _ change: (inout ImportOptions) -> Void) -> String {
+        command(because: reason) {
+            $0 = given
+            change(&$0)
+        }
     }
 
     /// Returns the command that gives each row a key of its own.
@@ -40,11 +81,11 @@ struct ImportAdvice {
         changed.useKey(columns)
         var notes = [Self.completeNote]
         if !columns.isEmpty {
-            var tried = canTry ? ImportEntries.trial(of: sample, from: source, changed) : nil
+            var tried = trial(changed)
             if tried?.hasUnevenNumbers == true, options.keys == nil, options.padKeys == nil {
                 // With zeros, the number 1 gets the key of the code 0000000001.
                 changed.padKeys = RowKeys.digitsDefault
-                tried = ImportEntries.trial(of: sample, from: source, changed)
+                tried = trial(changed)
             }
             if tried == nil {
                 let option = columns.count > 1 ? "--key-columns" : "--key-column"
@@ -60,22 +101,7 @@ struct ImportAdvice {
     }
 
     /// Returns the command that stores the whole rows of a table that was read as entries.
-    var wholeRows: String {
-        hasRowsAboveHeader ? remedy(.nameKeyColumns([])) : keys(trying: ["key"])
-    }
-
-    /// The warning for a `--no-header` that the user has not chosen. Numbers alone are no header.
-    var doubtAboutFirstRow: Diagnosis? {
-        guard options.noHeader,
-            let row = CSVReader.sample(sample, layout: options.layout)?.body.first,
-            !row.cells.allSatisfy({ $0.isBlank || $0.isNumeric })
-        else { return nil }
-        return Diagnosis(
-            .warning, "row_assumed", "line \(row.line) is stored as a row, but may be the header",
-            advice: command(because: "if that line names the columns") {
-                ($0.noHeader, $0.replace, $0.prune) = (false, true, true)
-            })
-    }
+    var wholeRows: String { keys(trying: ["key"]) }
 
     /// A folder below the prefix, named after the file: `sales.2026/` for `sales.2026.csv.gz`.
     var ownPrefix: String {
@@ -85,56 +111,55 @@ struct ImportAdvice {
         return "\(options.keyPrefix ?? "")\(parts.isEmpty ? "rows" : parts.joined(separator: "."))/"
     }
 
-    func remedy(_ remedy: CSVMistake.Remedy) -> String {
-        switch remedy {
-        case .edit, .convertEncoding(from: nil): return "correct the line and repeat the command"
-        case .convertEncoding(let name?):
-            return conversion(from: name, because: "a guess; iconv -l lists the encodings")
-        case .numberRows: return keys(or: "--skip-keyless")
-        case .ignoreQuotes:
-            return command(because: "if the quotes in this file are text") { $0.noQuotes = true }
-        case .allowShortRows:
-            return command(because: "unless the file is cut off") { $0.shortRows = true }
-        case .addRowNames:
-            var advice = self
-            advice.options.rowNames = true
-            let condition = "if the first column has no name, as in the files of R"
-            return options.keys == nil || hasStored
-                ? "\(advice.keys()), \(condition)" : advice.command(because: condition) { _ in }
-        case .nameKeyColumns(let columns):
-            let table = CSVReader.sample(sample, layout: options.layout)
-            var advice = self
-            if table?.hasQuotedRows == true { advice.options.noQuotes = true }
-            if options.layout.names == nil, options.keys == nil, table?.mayHaveSingleName == true {
-                return advice.remedy(.addRowNames)
-            }
-            if options.layout.names != nil || options.rowNames || table?.hasHeader != false {
-                return advice.keys(trying: columns, or: columns.isEmpty ? "--key-columns A,B" : nil)
-            }
-            advice.options.noHeader = true
-            return advice.keys(or: "without --no-header, if that line names the columns")
-        }
+    func refusal(_ mistake: CSVMistake) -> CommandFailure {
+        refusal(line: mistake.line, mistake.fact, remedy(mistake.remedy))
     }
 
-    /// - Parameter otherEncoding: the one that the input has if it is not Windows-1252.
-    func diagnosis(_ warning: CSVReader.Warning, otherEncoding: String?) -> Diagnosis {
-        let advice: String? =
-            switch warning.kind {
-            case .encoding:
-                otherEncoding.map { conversion(from: $0, because: "if that is wrong; a guess") }
-            case .columns: wholeRows
-            case .title where hasRowsAboveHeader: wholeRows
-            case .quotedRows: remedy(.ignoreQuotes)
-            case .doubtfulHeader
-            where CSVReader.sample(sample, layout: options.layout)?.mayHaveSingleName == true:
-                command(because: "stores it too, if the line above names the second column") {
-                    $0.rowNames = true
-                }
-            case .doubtfulHeader: command(because: "stores it too") { $0.noHeader = true }
-            default: nil
+    func refusal(line: Int, _ fact: String, _ advice: String) -> CommandFailure {
+        CommandFailure(
+            Diagnosis(.error, "invalid_line", "line \(line): \(fact)", advice: advice), .dataWrong)
+    }
+
+    func remedy(_ remedy: CSVMistake.Remedy) -> String {
+        switch remedy {
+        case .edit: return "correct the line and repeat the command"
+        case .numberRows: return keys(or: "--skip-keyless")
+        case .ignoreQuotes, .chooseQuotes:
+            let other = remedy == .chooseQuotes ? "; or else --quotes" : ""
+            return correction(because: "if the quotes in this file are text\(other)") {
+                ($0.quotes, $0.noQuotes) = (false, true)
             }
-        let more = warning.count > 1 ? " (\(warning.count) such lines)" : ""
-        return Diagnosis(.warning, warning.kind.rawValue, warning.fact + more, advice: advice)
+        case .allowShortRows:
+            let reason = "unless the file is cut off; or --footer-rows for notes below the table"
+            return correction(because: reason) { $0.shortRows = true }
+        case .addRowNames:
+            let reason = "if the first column has no name, as in the files of R; or --header-line"
+            return correction(because: reason) { $0.rowNames = true }
+        case .chooseHeader(let isLikely):
+            let reason =
+                isLikely
+                ? "if that line names the columns; or else --no-header"
+                : "if that line is data; or else --header"
+            return correction(because: reason) { ($0.header, $0.noHeader) = (isLikely, !isLikely) }
+        case .chooseHeaderLine(let line, let earlier):
+            let reason = "skips the lines above; or --header-line \(earlier); remove a row of units"
+            return correction(because: reason) { $0.headerLine = line }
+        case .chooseFooter(let rows):
+            return correction(because: "skips it; --footer-rows 0 stores it") {
+                $0.footerRows = rows
+            }
+        case .keepSums:
+            return correction(because: "stores every line; or remove the sums") {
+                $0.footerRows = 0
+            }
+        case .nameKeyColumns(let columns):
+            guard !options.describesHeader,
+                CSVReader.sample(sample, layout: options.layout)?.hasHeader == false
+            else { return keys(trying: columns, or: columns.isEmpty ? "--key-columns A,B" : nil) }
+            var advice = self
+            advice.options.noHeader = true
+            return advice.keys(or: "--header, if that line names the columns")
+        }
     }
 
     /// Returns the command that stores the elements of a JSON array as records.
@@ -143,13 +168,7 @@ struct ImportAdvice {
         changed.useKey([])
         changed.keyPrefix = options.keyPrefix ?? ownPrefix
         var source = source
-        source.inputOptions = changed.words
+        source.options = changed
         return source.command(after: "jq -c '.[] | {value: .}'", because: "may round long numbers")
-    }
-
-    private func conversion(from encoding: String, because reason: String) -> String {
-        var source = source
-        source.inputOptions = options.words
-        return source.command(after: "iconv -t UTF-8 -f \(encoding)", because: reason)
     }
 }

@@ -1,4 +1,4 @@
-/// The entries that `martlet import` reads from JSON: as `martlet export` prints them, as people
+/// The entries that `martlet kv import` reads from JSON: as `martlet export` prints them, as people
 /// write them, and as `/v1/raw/scan` returns them in pages.
 ///
 /// A mistake is reported with its line and an example of what is right. A page that ends with
@@ -123,13 +123,16 @@ struct ImportDocuments {
 
     private func incomplete(_ cursor: String) -> CommandFailure {
         let group = (ImportedPages.cursor(cursor)?.space ?? .raw).group
+        let export = "martlet \(group)export --url SOURCE"
+        let complete =
+            pages.hasGap
+            ? export : "{ cat \(source.operand); \(export) --cursor \(shellQuoted(cursor)); }"
         return CommandFailure(
             Diagnosis(
                 .error, "input_incomplete",
                 "the input is incomplete: a page in it ends with next_cursor, and the next page is "
                     + "missing",
-                advice: "martlet \(group)export --url SOURCE --cursor \(shellQuoted(cursor)) | "
-                    + "\(source.command)   # the rest; SOURCE: the node that has it"),
+                advice: "\(complete) | \(source.command)   # SOURCE: the node that has the rest"),
             .dataWrong)
     }
 }
@@ -180,6 +183,9 @@ private struct ImportedPages {
 
     /// Where the missing entries begin; nil if none are known to be missing.
     var missing: String? { abandoned ?? cursor }
+
+    /// Whether the missing entries are not at the end.
+    var hasGap: Bool { abandoned != nil }
 
     /// An entry continues the page before it if the scan would have returned it next.
     mutating func read(_ key: Key) {

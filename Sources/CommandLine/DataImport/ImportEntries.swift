@@ -1,4 +1,4 @@
-/// The entries of the input of `martlet import`, which is JSON or a table.
+/// One reading of the entries of an import, whose input is JSON or a table.
 ///
 /// The content decides, because a pipe has no file name: JSON begins with a bracket.
 internal import Base
@@ -8,176 +8,148 @@ internal import Terminal
 
 struct ImportEntries {
     private(set) var input: ImportInput
-    private(set) var advice: ImportAdvice
-    private let options: ImportOptions
-    /// What each row needs of `options`, whose members are slow to read.
-    private let keyPrefix: Bytes
-    private let lacksKeys: Bool
-    private let surveyedLines: Int
-    /// One of the three readers exists once the start of the input has been read.
+    var advice: ImportAdvice
+    /// One of the three readers exists.
     private var documents: ImportDocuments?
     private var records: ImportRecords?
-    private var table: CSVReader?
-    /// The types of the rows so far, and with `--types` those of all rows from the first reading.
-    private var survey: TableTypes?
-    private var types: TableTypes?
+    private(set) var table: CSVReader?
+    /// Makes the values of whole rows. Without it they stay empty.
+    private(set) var types: TableTypes?
+    /// The number of entries that a later one with their key has superseded.
+    private(set) var superseded = 0
+    private let lastPlaces: [Fingerprint: Int]
+    private var place = 0
+    /// What each row needs of the options, whose members are slow to read.
+    private let keyPrefix: Bytes
+    private let lacksKeys: Bool
 
-    /// The lines that decide whether `--types` is advised.
-    private static let sampleLines = 1_000
-
-    /// With `--types`, this reads and checks the whole input. It does the same with a file that is
-    /// not UTF-8, whose last line may show that the assumed encoding is wrong.
-    /// - Parameter shouldCheck: checks the whole input in any case.
+    /// The other parameters are the results of `ImportSurvey`.
     init(
-        _ source: ImportInput.Source, options: ImportOptions, shouldCheck: Bool
+        _ advice: ImportAdvice, footer: CSVFooter = CSVFooter(), types: TableTypes? = nil,
+        lastPlaces: [Fingerprint: Int] = [:]
     ) throws(CommandFailure) {
-        var types: TableTypes?
-        let isFile = source.isFile
-        let isUTF8 = isFile ? try ImportInput.isUTF8(source) : true
-        if options.types || shouldCheck || !isUTF8 {
-            types = try source.rewinding { () throws(CommandFailure) in
-                let input = isFile ? ImportInput(trusting: source) : try ImportInput(source)
-                var entries = Self(input, options)
-                var progress = ProgressLine()
-                defer { progress.clear() }
-                while let entry = try entries.next() {
-                    if entry.line % 10_000 == 0 { progress.show("\(entry.line) lines checked") }
+        let options = advice.options
+        (self.advice, self.types, self.lastPlaces) = (advice, types, lastPlaces)
+        (keyPrefix, lacksKeys) = (Bytes((options.keyPrefix ?? "").utf8), options.lacksKeys)
+        input = try ImportInput(advice.source)
+        let start = try input.sample()
+        if Self.isTable(advice) {
+            table = try reader(ofTable: start)
+            table?.footer = footer
+        } else if options.keys == nil, !options.namesAsKeys {
+            documents = ImportDocuments(start: start, source: advice.source)
+        } else {
+            records = ImportRecords(start: start, options: options)
+        }
+    }
+
+    static func isTable(_ advice: ImportAdvice) -> Bool {
+        let (start, options) = (advice.sample, advice.options)
+        let kind = ImportStart(start)
+        guard !kind.isBlank, !options.namesAsKeys, options.records == nil else { return false }
+        guard kind.isBracketed, !options.isForTable else { return true }
+        return (options.keys == nil || !ImportRecords.areFirst(in: start, options))
+            && CSVReader.header(start, layout: options.layout) != nil
+    }
+
+    /// Reads a whole table to find its sums and notes. An entry may be called `total`, so entries
+    /// have only the footer that the user names.
+    static func footer(_ advice: ImportAdvice) throws(CommandFailure) -> CSVFooter {
+        let options = advice.options
+        guard isTable(advice), options.footerRows.map({ $0 > 0 }) ?? (options.keys != nil) else {
+            return CSVFooter()
+        }
+        var entries = try Self(advice)
+        guard let body = entries.table.take()?.body else { return CSVFooter() }
+        var search = CSVFooterSearch(body, footerRows: options.footerRows)
+        var isAtEnd = false
+        while true {
+            do throws(CSVMistake) {
+                try search.read(isAtEnd: isAtEnd)
+                if isAtEnd {
+                    let footer = try search.footer()
+                    return options.keys == nil ? CSVFooter(firstLine: footer.firstLine) : footer
                 }
-                return options.types ? entries.survey : nil
+            } catch { throw advice.refusal(error) }
+            if let text = try entries.input.next() {
+                search.body.append(text)
+            } else {
+                isAtEnd = true
             }
         }
-        self.init(ImportInput(trusting: source), options)
-        self.types = types
     }
 
-    private init(_ input: ImportInput, _ options: ImportOptions) {
-        self.input = input
-        self.options = options
-        keyPrefix = Bytes((options.keyPrefix ?? "").utf8)
-        lacksKeys = options.lacksKeys
-        surveyedLines = options.types ? .max : Self.sampleLines
-        advice = ImportAdvice(source: input.source, options: options)
-    }
-
-    /// Reads a whole input without storing it. Returns nil unless each row has a key of its own.
-    static func trial(
-        of text: Bytes, from source: ImportInput.Source, _ options: ImportOptions
-    ) -> RowKeys? {
-        var entries = Self(ImportInput(exhausted: source), options)
-        return entries.uniqueKeys(after: text) { _ in false }
-    }
-
-    /// The same for a file of any size.
-    /// - Parameter isEnough: ends the trial early, with the keys up to that row.
-    static func trial(
-        of source: ImportInput.Source, _ options: ImportOptions,
-        until isEnough: (RowKeys) -> Bool = { _ in false }
-    ) throws(CommandFailure) -> RowKeys? {
-        try source.rewinding { () throws(CommandFailure) in
-            var entries = Self(ImportInput(trusting: source), options)
-            return entries.uniqueKeys(after: try entries.input.sample(), until: isEnough)
-        }
-    }
-
-    private mutating func uniqueKeys(after start: Bytes, until isEnough: (RowKeys) -> Bool)
-        -> RowKeys?
-    {
-        var seen = SeenKeys()
-        do throws(CommandFailure) {
-            try chooseReader(start)
-            // Keys do not depend on the types of the columns.
-            survey = nil
-            while let entry = try next() {
-                guard seen.insert(entry.key), seen.isExact else { return nil }
-                if let keys, isEnough(keys) { break }
-            }
-        } catch {
-            // If the mistake has another cause than the keys, the next import reports it.
-            return nil
-        }
-        return keys
-    }
-
-    /// Whether the values are rows whose members have types.
-    var hasTypes: Bool { types != nil || records?.keys != nil }
-
+    /// Whether the values are the whole rows of a table.
+    var hasRows: Bool { table != nil && advice.options.keys != nil }
+    var hasRecords: Bool { records?.keys != nil }
+    /// The row of the last entry.
+    var row: CSVRow? { table?.body.row }
+    var keys: RowKeys? { table?.keys ?? records?.keys }
     /// The number of rows without a key.
-    var skipped: Int { readerWarnings.first { $0.kind == .keyless }?.count ?? 0 }
-
-    private var keys: RowKeys? { table?.keys ?? records?.keys }
-
-    private var readerWarnings: [CSVReader.Warning] {
-        table?.warnings ?? [records?.warning].compactMap(\.self)
-    }
-
-    /// Names the columns other than the key that `--types` would have converted.
-    var typesAdvice: Diagnosis? {
-        let keyNames = options.keyNames.map { $0.lowercased() }
-        let names = survey?.convertedNames.filter { !keyNames.contains($0.lowercased()) }
-        guard let names, !names.isEmpty else { return nil }
-        return Diagnosis(
-            .warning, "types_unused",
-            "the cells of \(CSVReader.shown(names)) are stored as text, which no query can sum",
-            advice: advice.command { $0.types = true })
-    }
-
-    /// Whether a warning says that rows may be missing.
-    var mayLackRows: Bool {
-        readerWarnings.contains { [.quotedRows, .doubtfulHeader].contains($0.kind) }
-    }
+    var skipped: Int { table?.keyless ?? records?.keyless ?? 0 }
 
     var warnings: [Diagnosis] {
-        readerWarnings.map { advice.diagnosis($0, otherEncoding: table?.otherEncoding) }
-    }
-
-    /// The warnings about how a complete table was stored.
-    var refinements: [Diagnosis] {
-        let found = types?.warnings(advice) ?? []
-        guard options.keys != nil, keys?.hasUnevenNumbers == true else { return found }
-        let option =
-            options.padKeys == nil ? "--pad-keys \(RowKeys.digitsDefault)" : "a larger --pad-keys"
-        return found + [
-            Diagnosis(
-                .warning, "keys_unsorted", "the numbers in the keys sort as text: 1, 10, 2",
-                advice: "\(option)   # with a new --prefix, because it changes the keys")
-        ]
-    }
-
-    func warnOfIgnoredOptions() {
-        if let table {
-            warnOfIgnored(
-                ["--row-names": options.rowNames && table.members.first?.isNamed == true],
-                "on a header that is not one cell shorter than the rows")
-        } else {
-            warnOfIgnored(
-                [
-                    "--types": options.types, "--text-column": !options.textColumn.isEmpty,
-                    "--decimal-mark": options.decimalMark != nil,
-                ], "on JSON, whose values keep their types")
+        (table?.warnings.all ?? []).map { kind, fact, count in
+            let more = count > 1 ? " (\(count) such lines)" : ""
+            return Diagnosis(.warning, kind.rawValue, fact + more, advice: nil)
         }
     }
 
-    /// Notes that the returned entries are written before any advice can be followed.
-    mutating func noteStored() { advice.hasStored = true }
+    /// Refuses the options that this kind of input cannot follow.
+    func checkOptions() throws(CommandFailure) {
+        let options = advice.options
+        guard !hasRows else {
+            return warnOfIgnored(
+                ["--row-names": options.rowNames && table?.members.first?.isNamed == true],
+                "on a header that is not one cell shorter than the rows")
+        }
+        guard !ImportStart(advice.sample).isBlank else { return }
+        let circumstance =
+            table == nil
+            ? "on JSON, whose values keep their types" : "on entries, whose values are text"
+        try refuseIgnored(
+            [
+                "--types": options.types && table != nil,
+                "--no-types": options.noTypes && table == nil,
+                "--text-column": !options.textColumn.isEmpty,
+                "--decimal-mark": options.decimalMark != nil,
+                "--date-order": options.dateOrder != nil, "--years-from": options.yearsFrom != nil,
+            ], circumstance, advice: table == nil ? nil : advice.wholeRows)
+        warnOfIgnored(["--types": options.types], circumstance)
+    }
 
-    /// Notes that every numbered row is this input's own, so that advice may replace it.
-    mutating func noteComplete() { advice.options.replace = options.rowNumbers }
+    /// Refuses an input in which every row was skipped.
+    func checkEnd(count: Int) throws(CommandFailure) {
+        guard count == 0, skipped > 0 else { return }
+        let fact = "no row has a key in \(CSVReader.shown(advice.options.keyNames))"
+        throw CommandFailure(
+            Diagnosis(.error, "invalid_line", fact, advice: advice.keys()), .dataWrong)
+    }
 
     /// Returns nil at the end of complete input.
     mutating func next() throws(CommandFailure) -> ImportEntry? {
-        if documents == nil, records == nil, table == nil { try begin() }
-        let found = try read()
+        while let entry = try checkedEntry() {
+            place += 1
+            guard !lastPlaces.isEmpty, lastPlaces[Fingerprint(of: entry.key), default: 0] > place
+            else { return entry }
+            superseded += 1
+        }
+        return nil
+    }
+
+    private mutating func checkedEntry() throws(CommandFailure) -> ImportEntry? {
+        var found = try read()
         // Rows and records without keys have been refused by now, with advice for their columns.
         guard !lacksKeys else { throw unusedOptionsRefusal }
-        guard var entry = found else { return nil }
-        if !entry.key.isEmpty { entry.key.insert(contentsOf: keyPrefix, at: 0) }
+        guard var entry = found.take() else { return nil }
+        if !entry.key.isEmpty, !keyPrefix.isEmpty { entry.key.insert(contentsOf: keyPrefix, at: 0) }
         guard 1...Limits.keyBytes ~= entry.key.count else {
             let fact = "a key has 1 to \(Limits.keyBytes) bytes, and not \(entry.key.count)"
-            throw refused(entry.line, fact, "correct the line and repeat the command")
+            throw advice.refusal(line: entry.line, fact, advice.remedy(.edit))
         }
         guard entry.value.count <= Limits.valueBytes else {
             let fact = "its value is larger than \(ByteSize(bytes: Limits.valueBytes))"
-            throw refused(entry.line, fact, "divide it among several keys")
+            throw advice.refusal(line: entry.line, fact, "divide it among several keys")
         }
         return entry
     }
@@ -185,101 +157,53 @@ struct ImportEntries {
     private mutating func read() throws(CommandFailure) -> ImportEntry? {
         if documents != nil { return try documents?.next(from: &input, advice) }
         if records != nil { return try records?.next(from: &input, advice) }
-        guard var entry = try nextRow(), let cells = table?.cells else { return nil }
-        if let types {
-            guard let object = types.object(cells) else {
-                throw refused(entry.line, "the file has changed meanwhile", "repeat the command")
-            }
-            entry.value = object
-        } else if entry.line <= surveyedLines {
-            survey?.add(cells, line: entry.line)
+        guard var entry = try nextRow() else { return nil }
+        guard types != nil, let row else { return entry }
+        guard let object = types?.object(row) else {
+            throw advice.refusal(
+                line: entry.line, "the file has changed meanwhile", "repeat the command")
         }
+        entry.value = object
         return entry
     }
 
-    private mutating func begin() throws(CommandFailure) {
-        // Entries need no sample, and a pipe may deliver them slowly.
-        let isStream = options.keys == nil && !options.isForTable && !input.source.isFile
-        let start = try input.sample { isStream && ImportStart($0).isBracketed }
-        if let (fact, advice) = input.source.wrapping(of: start) { throw refused(1, fact, advice) }
-        (advice.sample, advice.canTry) = (
-            start, input.isAtEnd && start.count < CSVReader.startBytes
-        )
-        try chooseReader(start)
-        if !input.source.isFile, !TextScan.isUTF8(start) { try checkEncodingOfStart() }
-    }
-
-    /// A pipe cannot be read twice, but the part that has arrived can.
-    private func checkEncodingOfStart() throws(CommandFailure) {
-        guard var copy = table else { return }
-        do throws(CSVMistake) {
-            while try copy.next() != nil {}
-            if input.isAtEnd { _ = try copy.last() }
-        } catch {
-            // Any other mistake is reported when the rows before it are written.
-            if case .convertEncoding = error.remedy { throw refused(error) }
+    private mutating func nextRow() throws(CommandFailure) -> ImportEntry? {
+        var isAtEnd = false
+        while true {
+            do throws(CSVMistake) {
+                let entry = try table?.next(isAtEnd: isAtEnd)
+                if entry != nil || isAtEnd { return entry }
+            } catch { throw advice.refusal(error) }
+            if let text = try input.next() { table?.append(text) } else { isAtEnd = true }
         }
     }
 
-    private mutating func chooseReader(_ start: Bytes) throws(CommandFailure) {
-        let kind = ImportStart(start)
-        let mayBeJSON = kind.isBracketed && !options.isForTable
-        guard !kind.isBlank, !options.namesAsKeys, options.records == nil,
-            !mayBeJSON || (options.keys != nil && !ImportRecords.areFirst(in: start, options))
-        else { return beginJSON(start) }
+    private func reader(ofTable start: Bytes) throws(CommandFailure) -> CSVReader {
+        let options = advice.options
         // Any text is a table if no column is required.
         if options.rowNumbers { try refuseLaterJSON(start) }
         do throws(CSVMistake) {
-            table = try CSVReader(start: start, layout: options.layout)
+            return try CSVReader(start: start, layout: options.layout)
         } catch {
-            guard !mayBeJSON else { return beginJSON(start) }
-            if options.keys == nil, kind.isAssignments { throw assignmentsRefusal }
+            if options.keys == nil, ImportStart(start).isAssignments { throw assignmentsRefusal }
             try refuseLaterJSON(start)
-            throw refused(error)
-        }
-        advice.hasRowsAboveHeader = table?.headerPlace != .first
-        table?.shouldMakeObjects = !options.types
-        if let table, options.keys != nil, types == nil {
-            survey = try TableTypes(of: table, options: options)
-        }
-    }
-
-    private mutating func beginJSON(_ start: Bytes) {
-        if options.keys == nil, !options.namesAsKeys {
-            documents = ImportDocuments(start: start, source: input.source)
-        } else {
-            records = ImportRecords(start: start, options: options)
+            throw advice.refusal(error)
         }
     }
 
     private func refuseLaterJSON(_ start: Bytes) throws(CommandFailure) {
-        guard !options.isForTable, ImportStart(start).hasLaterJSON else { return }
-        throw refused(
-            1, "text precedes the JSON, such as a comment or a Markdown fence",
+        guard !advice.options.isForTable, ImportStart(start).hasLaterJSON else { return }
+        throw advice.refusal(
+            line: 1, "text precedes the JSON, such as a comment or a Markdown fence",
             "remove that text, and repeat the command; if the input is a table, add --separator")
-    }
-
-    private mutating func nextRow() throws(CommandFailure) -> ImportEntry? {
-        while true {
-            do throws(CSVMistake) {
-                if let entry = try table?.next() { return entry }
-            } catch { throw refused(error) }
-            guard let text = try input.next() else { break }
-            table?.append(text)
-        }
-        do throws(CSVMistake) { return try table?.last() } catch { throw refused(error) }
-    }
-
-    private func refused(_ mistake: CSVMistake) -> CommandFailure {
-        refused(mistake.line, mistake.fact, advice.remedy(mistake.remedy))
     }
 
     private var unusedOptionsRefusal: CommandFailure {
         CommandFailure(
             Diagnosis(
                 .error, "usage",
-                "--types, --records and --pad-keys need --key-column, --key-columns or "
-                    + "--row-numbers", advice: advice.wholeRows), .usage)
+                "--records and --pad-keys need --key-column, --key-columns or --row-numbers",
+                advice: advice.wholeRows), .usage)
     }
 
     /// The rules for quotes and variables differ between the programs that read such files. The
@@ -289,14 +213,9 @@ struct ImportEntries {
             ##"ltrimstr("\ufeff") | select(test("^\\s*(#|$)") | not) | "##
             + #"(capture("^\\s*(export +)?(?<key>[^\\s=]+)=(?<value>[^\r]*)") "#
             + "| {key, value}) // {key: .}"
-        return refused(
-            1, "the input has lines of NAME=value, as a .env file does",
-            input.source.command(
+        return advice.refusal(
+            line: 1, "the input has lines of NAME=value, as a .env file does",
+            advice.source.command(
                 after: "jq -Rc \(shellQuoted(filter))", because: "keeps the quotes"))
-    }
-
-    private func refused(_ line: Int, _ fact: String, _ advice: String) -> CommandFailure {
-        CommandFailure(
-            Diagnosis(.error, "invalid_line", "line \(line): \(fact)", advice: advice), .dataWrong)
     }
 }

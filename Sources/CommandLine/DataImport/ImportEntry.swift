@@ -1,4 +1,4 @@
-/// An entry of the input of `martlet import`, from JSON or from a table.
+/// An entry of the input of `martlet kv import`, from JSON or from a table.
 package import Base
 internal import JSONBytes
 package import Terminal

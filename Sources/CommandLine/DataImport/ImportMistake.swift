@@ -1,4 +1,4 @@
-/// Explains why `martlet import` refuses a document. If the document is the output of a known
+/// Explains why `martlet kv import` refuses a document. If the document is the output of a known
 /// program, the advice is the command that converts it.
 internal import Base
 internal import CommandSupport
@@ -13,10 +13,7 @@ struct ImportMistake {
     private static let example = "{\"key\":\"a\",\"value\":\"1\"}   # is an entry"
 
     func refused(_ fact: String, _ advice: String? = nil) -> CommandFailure {
-        CommandFailure(
-            Diagnosis(
-                .error, "invalid_line", "line \(document.line): \(fact)",
-                advice: advice ?? Self.example), .dataWrong)
+        self.advice.refusal(line: document.line, fact, advice ?? Self.example)
     }
 
     /// - Parameter detail: the parser's message.

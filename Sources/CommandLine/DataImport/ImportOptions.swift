@@ -1,4 +1,4 @@
-/// The options that say how `martlet import` reads its input.
+/// The options that say how `martlet kv import` reads its input.
 internal import ArgumentParser
 internal import Settings
 internal import Terminal
@@ -6,6 +6,10 @@ internal import Terminal
 package struct ImportOptions: ParsableArguments {
     enum DecimalMark: String, CaseIterable, ExpressibleByArgument {
         case point, comma
+    }
+
+    enum DateOrder: String, CaseIterable, ExpressibleByArgument {
+        case dmy, mdy, ymd
     }
 
     @Option(
@@ -22,8 +26,9 @@ package struct ImportOptions: ParsableArguments {
     @Flag(help: "The same with the number of the row as its key, from 0000000001.")
     var rowNumbers = false
 
-    @Flag(help: "With --row-numbers, overwrite other rows that have these numbers.")
-    var replace = false
+    @Flag(help: "Overwrite the keys that have another value.") var replace = false
+
+    @Flag(help: "Of several rows with one key, store only the last.") var keepLast = false
 
     @Flag(help: "With --row-numbers, delete the rows after the last one of the input.")
     var prune = false
@@ -36,9 +41,24 @@ package struct ImportOptions: ParsableArguments {
     @Flag(help: "Skip and count the rows whose key is empty or missing.") var skipKeyless = false
 
     @Option(
-        name: [.long, .customLong("prefix")],
+        name: .customLong("prefix"),
         help: ArgumentHelp("Put this text before every key.", valueName: "prefix"))
     var keyPrefix: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "The encoding of the input, as iconv -l names it. [UTF-8]", valueName: "name"))
+    var encoding: String?
+
+    @Flag(help: "The first row of the table is its header.") var header = false
+
+    @Option(help: ArgumentHelp("The header is in this line, below a title.", valueName: "line"))
+    var headerLine: Int?
+
+    @Option(
+        help: ArgumentHelp(
+            "Skip this many rows at the end. With 0, even sums are stored.", valueName: "count"))
+    var footerRows: Int?
 
     @Flag(help: "The table has no header. Its columns are column_1, column_2 and so on.")
     var noHeader = false
@@ -53,21 +73,33 @@ package struct ImportOptions: ParsableArguments {
         help: ArgumentHelp("The character between cells, or tab. [detected]", valueName: "char"))
     var separator: String?
 
+    @Flag(help: "Accept quoted cells whose lines resemble rows.") var quotes = false
     @Flag(help: "Read the quotation marks of a table as ordinary characters.") var noQuotes = false
     @Flag(help: "Take the cells that a row lacks at its end as empty.") var shortRows = false
+    @Flag(help: "Store the spaces around the cells of a table.") var keepSpaces = false
 
-    @Flag(help: "Store the numbers, Booleans and times of a CSV file with their types.")
+    @Flag(help: "Store the numbers, Booleans and times of a table with their types. [default]")
     var types = false
 
-    @Option(
-        help: ArgumentHelp(
-            "With --types, keep this column as text. It may be repeated.", valueName: "name"))
+    @Flag(help: "Store all cells of a table as text.") var noTypes = false
+
+    @Option(help: ArgumentHelp("Keep this column as text. It may be repeated.", valueName: "name"))
     var textColumn: [String] = []
 
     @Option(
         help: ArgumentHelp(
-            "With --types, read 1,234.5 (point) or 1.234,5 (comma).", valueName: "mark"))
+            "In doubt, read 1,234.5 (point) or 1.234,5 (comma).", valueName: "mark"))
     var decimalMark: DecimalMark?
+
+    @Option(
+        help: ArgumentHelp(
+            "In doubt, read the day, month and year of a date in this order.", valueName: "order"))
+    var dateOrder: DateOrder?
+
+    @Option(
+        help: ArgumentHelp(
+            "Read years of two digits as the hundred from this one on.", valueName: "year"))
+    var yearsFrom: Int?
 
     @Option(
         help: ArgumentHelp(
@@ -78,6 +110,8 @@ package struct ImportOptions: ParsableArguments {
 
     /// The digits of a number of 128 bits.
     static let digitsMax = 39
+    /// All years after these have four digits too.
+    private static let firstYears = 1000...9900
 
     package init() {}
 
@@ -91,11 +125,20 @@ package struct ImportOptions: ParsableArguments {
         try require(!keyNames.contains(""), "--key-column needs the name of a column.")
         try require(layout.names?.contains("") != true, "--columns needs names, as in id,price.")
         try require(
-            types || (decimalMark == nil && textColumn.isEmpty),
-            "--decimal-mark and --text-column need --types.")
+            Set(keyColumn).count <= 1, "Give --key-column once, or --key-columns A,B for several.")
         try require(
-            !namesAsKeys || !lacksKeys, "--types, --records and --pad-keys need \(ways).")
-        try require(rowNumbers || !(replace || prune), "--replace and --prune need --row-numbers.")
+            !noTypes || !(types || describesTypes),
+            "--no-types keeps all cells as text; leave out the other options for types.")
+        try require(!namesAsKeys || !lacksKeys, "--records and --pad-keys need \(ways).")
+        try require(!prune || (keyNames.isEmpty && !namesAsKeys), "--prune needs --row-numbers.")
+        try require(!quotes || !noQuotes, "Give only one of --quotes and --no-quotes.")
+        try require(
+            layout.names == nil || !(header || headerLine != nil),
+            "--header and --header-line contradict --no-header and --columns.")
+        try require(headerLine ?? 1 > 0, "--header-line counts from 1.")
+        try require(footerRows ?? 0 >= 0, "--footer-rows is 0 or more.")
+        try require(
+            yearsFrom.map(Self.firstYears.contains) ?? true, "--years-from is a year such as 1970.")
         try require(!rowNames || layout.names == nil, "--row-names needs a table with a header.")
         try require(!skipKeyless || !keyNames.isEmpty, "--skip-keyless needs --key-column.")
         try require(
@@ -109,7 +152,7 @@ package struct ImportOptions: ParsableArguments {
             "--records and --names-as-keys read JSON; leave out the options for tables.")
     }
 
-    /// The columns of the key. Scripts rely on the rule that the last `--key-column` wins.
+    /// The columns of the key.
     var keyNames: [String] { keyColumn.suffix(1) + keyColumns.flatMap(Self.names) }
 
     /// Nil unless the values are whole rows or records.
@@ -118,11 +161,25 @@ package struct ImportOptions: ParsableArguments {
     }
 
     /// Whether an option is for rows or records, but none gives them keys.
-    var lacksKeys: Bool { keys == nil && (types || records != nil || padKeys != nil) }
+    var lacksKeys: Bool { keys == nil && (records != nil || padKeys != nil) }
+
+    var describesHeader: Bool { header || headerLine != nil || rowNames || layout.names != nil }
+
+    var describesTypes: Bool { !spellings.isEmpty || !textColumn.isEmpty || yearsFrom != nil }
+
+    /// The spellings that the user has chosen.
+    var spellings: Spellings {
+        let marks: [DecimalMark?: Spellings] = [.point: .point, .comma: .comma]
+        let orders: [DateOrder?: Spellings] = [
+            .dmy: .dayFirst, .mdy: .monthFirst, .ymd: .yearFirst,
+        ]
+        return marks[decimalMark, default: []].union(orders[dateOrder, default: []])
+    }
 
     /// Whether an option says that the input is no JSON.
     var isForTable: Bool {
-        noHeader || rowNames || noQuotes || shortRows || columns != nil || separator != nil
+        describesHeader || quotes || noQuotes || shortRows || keepSpaces || separator != nil
+            || footerRows != nil
     }
 
     var layout: CSVLayout {
@@ -132,7 +189,9 @@ package struct ImportOptions: ParsableArguments {
             let bytes = ["tab", "\\t"].contains(separator) ? [0x09] : [UInt8](separator.utf8)
             if bytes.count == 1, !"\"\r\n".utf8.contains(bytes[0]) { layout.separator = bytes[0] }
         }
-        layout.hasQuotes = !noQuotes
+        (layout.hasHeader, layout.headerLine, layout.footerRows) = (header, headerLine, footerRows)
+        layout.hasQuotes = quotes || noQuotes ? quotes : nil
+        layout.shouldKeepSpaces = keepSpaces
         layout.hasRowNames = rowNames
         layout.hasShortRows = shortRows
         layout.shouldSkipKeyless = skipKeyless
@@ -150,8 +209,8 @@ package struct ImportOptions: ParsableArguments {
         keyColumn = names.count == 1 ? names : []
         keyColumns = names.count > 1 ? [names.joined(separator: ",")] : []
         rowNumbers = names.isEmpty
-        if rowNumbers { (skipKeyless, padKeys) = (false, nil) }
-        if !rowNumbers { (replace, prune) = (false, false) }
+        if rowNumbers { (skipKeyless, keepLast, padKeys) = (false, false, nil) }
+        if !rowNumbers { prune = false }
     }
 
     /// The options as they are typed, with a space before each.
@@ -162,12 +221,18 @@ package struct ImportOptions: ParsableArguments {
             ("pad-keys", padKeys?.description), ("records", records), ("columns", columns),
             ("separator", separator), ("decimal-mark", decimalMark?.rawValue),
         ]
+        valued += [
+            ("date-order", dateOrder?.rawValue), ("years-from", yearsFrom?.description),
+            ("encoding", encoding), ("header-line", headerLine?.description),
+            ("footer-rows", footerRows?.description),
+        ]
         valued += textColumn.map { ("text-column", $0) }
         let flags = [
             ("row-numbers", rowNumbers), ("replace", replace), ("prune", prune),
             ("skip-keyless", skipKeyless), ("no-header", noHeader), ("no-quotes", noQuotes),
             ("short-rows", shortRows), ("types", types), ("names-as-keys", namesAsKeys),
-            ("row-names", rowNames),
+            ("row-names", rowNames), ("header", header), ("quotes", quotes), ("no-types", noTypes),
+            ("keep-last", keepLast), ("keep-spaces", keepSpaces),
         ]
         var words = valued.map(Self.word).joined()
         for (name, isSet) in flags where isSet { words += " --\(name)" }

@@ -16,7 +16,8 @@ struct ImportRecords {
     /// Nil if names are keys.
     private(set) var keys: RowKeys?
     private var hasEntries = false
-    private(set) var warning: CSVReader.Warning?
+    /// The number of records that were skipped for lack of a key.
+    private(set) var keyless = 0
 
     /// - Parameter start: the input that has been read already.
     init(start: Bytes, options: ImportOptions) {
@@ -29,11 +30,11 @@ struct ImportRecords {
     /// Whether an input that begins with a bracket has records. A table may begin with `[id]`, or
     /// have JSON or other brackets in its title.
     static func areFirst(in start: Bytes, _ options: ImportOptions) -> Bool {
-        let text = String(decoding: start.prefix(1 << 10), as: UTF8.self)
-        if text.contains(/^\u{FEFF}?\s*\[[A-Za-z_]/) { return false }
+        guard ImportStart(start).isJSON else { return false }
         guard !options.rowNumbers else { return true }
         var splitter = DocumentSplitter(bytesMax: start.count, recordsIn: nil)
         splitter.append(start)
+        let text = ImportStart(start).firstText
         guard let first = splitter.next() else { return text.contains(/\{\s*"/) }
         guard JSONText.members(of: first.text) != nil else { return false }
         while let document = splitter.next() {
@@ -43,9 +44,8 @@ struct ImportRecords {
                 separator: 0x0A, maxSplits: max(1, document.line - 1),
                 omittingEmptySubsequences: false)
             let rest = Bytes(lines.dropFirst().last ?? [])
-            // The mistake only says that no table follows.
-            let table = try? CSVReader(start: rest, layout: options.layout)
-            return table?.members.first?.name.hasPrefix("{") ?? true
+            let header = CSVReader.header(rest, layout: options.layout)
+            return header?.names.first?.hasPrefix("{") ?? true
         }
         return true
     }
@@ -85,9 +85,8 @@ struct ImportRecords {
             hasEntries = true
             return [entry(key, JSONText(members: members).bytes)]
         }
-        guard options.skipKeyless else { throw keyless(absent, in: members, mistake) }
-        warning?.count += 1
-        warning = warning ?? CSVReader.Warning(skipping: mistake.document.line)
+        guard options.skipKeyless else { throw refusal(ofKeyless: absent, in: members, mistake) }
+        keyless += 1
         return []
     }
 
@@ -126,8 +125,8 @@ struct ImportRecords {
         throw mistake.refused("it is not a JSON object", advice)
     }
 
-    private func keyless(
-        _ absent: String?, in members: [JSONText.Member], _ mistake: ImportMistake
+    private func refusal(
+        ofKeyless absent: String?, in members: [JSONText.Member], _ mistake: ImportMistake
     ) -> CommandFailure {
         let numbering = mistake.advice.remedy(.numberRows)
         guard let absent else {

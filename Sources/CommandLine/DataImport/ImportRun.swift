@@ -1,5 +1,9 @@
 /// Copies the entries of an import to a node, and reports the result.
 ///
+/// The whole input is checked before the first write, first by itself and then against the stored
+/// values. Only JSON in a long pipe that replaces nothing is checked while it is written, so that
+/// a copy of one cluster into another needs no disk.
+///
 /// Entries are sent in order, and each batch is durable before the next is sent. Writing an entry
 /// twice does no harm, so failed batches are retried and an interrupted import can be repeated.
 internal import Base
@@ -9,9 +13,8 @@ internal import Terminal
 
 package struct ImportRun {
     private let file: String?
-    private var options: ImportOptions
-    /// Whether `ImportChoice` has chosen the options.
-    private var isChosen = false
+    /// The options of the user, without those that `ImportChoice` adds.
+    private let options: ImportOptions
     private let json: Bool
     private let stored: StoredKeys
     private var server: NodeClient { stored.server }
@@ -24,20 +27,28 @@ package struct ImportRun {
     }
 
     package func run() async throws(CommandFailure) {
-        var source = try source()
-        var run = self
+        let command = server.keyCommand("import" + (json ? " --json" : ""))
+        let source = try ImportInput.Source(file, command: command) {
+            "Type entries like {\"key\":\"a\",\"value\":\"1\"}, and Ctrl-D to end."
+        }
+        let given = try ImportAdvice(source, options: options)
+        var advice = given
         do throws(CommandFailure) {
-            if let chosen = try await ImportChoice(for: source, given: options)?.options(at: stored)
+            var choice = try ImportChoice(given)
+            if choice != nil || options.replace || options.keepLast || ImportEntries.isTable(given)
             {
-                (run.options, run.isChosen, source.inputOptions) = (chosen, true, chosen.words)
+                try advice.source.copyPipe()
             }
-            try await run.run(source)
+            let chosen = try await choice?.choose(for: advice.source, at: stored)
+            if let chosen { advice.options = chosen.options }
+            try refuseIgnored(
+                ["--prune": options.prune && !advice.options.rowNumbers], "without row numbers")
+            try await run(advice, chosen)
         } catch var failure {
             if let diagnosis = failure.diagnosis {
                 // A chosen prefix that has keys gets a neighbour, and no folder below it.
                 let isUsed = diagnosis.code == ImportChoice.usedPrefixCode
-                let advice = ImportAdvice(source: source, options: isUsed ? options : run.options)
-                failure.diagnosis = await withEmptyPrefix(diagnosis, advice)
+                failure.diagnosis = await withEmptyPrefix(diagnosis, isUsed ? given : advice)
                 if let note = await noteOnOtherKeys(diagnosis) {
                     failure.diagnosis?.advice?.append("; \(note)")
                 }
@@ -88,155 +99,86 @@ package struct ImportRun {
         return changed
     }
 
-    private func run(_ source: ImportInput.Source) async throws(CommandFailure) {
-        var entries = try ImportEntries(source, options: options, shouldCheck: isChosen)
-        if isChosen, !json { printLine("chosen options:\(options.words)") }
-        var columns = ImportedColumns()
-        var load = ImportLoad(into: stored, entries.advice, isChosen: isChosen)
-        let remaining: RemainingKeys
+    private func run(
+        _ advice: ImportAdvice, _ chosen: ImportChoice.Chosen?
+    ) async throws(CommandFailure) {
+        let survey = advice.source.isStream ? nil : try ImportSurvey(advice)
+        var entries = if let survey { try survey.entries() } else { try ImportEntries(advice) }
+        if survey == nil { try entries.checkOptions() }
+        let values = try await stored.repeating { () async throws(CommandFailure) in
+            try await StoredValues(in: stored, advice, bounds: survey?.bounds)
+        }
+        var load = ImportLoad(into: stored, values, mayReplace: advice.options.replace)
+        if let survey { try await check(survey, &load, advice, refusal: chosen?.refusal) }
+        if chosen != nil, !json { printLine("chosen options:\(advice.options.words)") }
+        var report = ImportReport(advice.options, isChosen: chosen != nil)
         do throws(CommandFailure) {
-            try await copy(&entries, to: &load, &columns)
-            remaining = try await RemainingKeys(
-                after: load, entries.advice, isChosen: isChosen, countsAll: json)
-        } catch {
-            // Only the error advises an import, because the others would meet the same error.
-            for var warning in repetition(load, entries.advice) + entries.warnings {
-                warning.advice = nil
-                report(warning, format: .text)
+            try await copy(&entries, to: &load, &report)
+            if survey == nil { try await refuseSurplus(after: load.written, load, advice) }
+            // A failed export leaves an empty file, which must not empty the table.
+            if advice.options.prune, load.written > 0 {
+                report.deleted = try await NumberedRows(advice, in: stored).delete(
+                    after: load.written)
             }
-            for warning in load.replaced.warnings { report(warning, format: .text) }
-            guard load.imported > 0 else { throw error }
-            var failure = error
-            let fact = "\(load.importedText), then: \(error.diagnosis?.fact ?? "")"
-            let doubt =
-                error.status == .dataWrong && entries.input.isUnconfirmed
-                ? "; the imported keys and values may be wrong, because only the end of gzip "
-                    + "data has a checksum" : ""
-            failure.diagnosis?.fact = fact + doubt
-            throw failure
+        } catch {
+            throw report.interruption(error, of: entries, load, asJSON: json)
         }
-        if load.imported == 0, entries.skipped > 0 {
-            throw CommandFailure(
-                Diagnosis(
-                    .error, "invalid_line",
-                    "no row has a key in \(CSVReader.shown(options.keyNames))",
-                    advice: entries.advice.keys()), .dataWrong)
-        }
-        entries.noteComplete()
-        if load.imported > 0 { entries.warnOfIgnoredOptions() }
-        for warning in warnings(entries, load) + load.replaced.warnings + remaining.warnings {
-            report(await withEmptyPrefix(warning, entries.advice), format: .text)
-        }
-        guard !json else {
-            var object = counts(load, skipped: entries.skipped, remaining)
-            if entries.hasTypes { object.add("columns", columns.json) }
-            return printLine(object.text)
-        }
-        printLine(summary(load, skipped: entries.skipped, deleted: remaining.deleted))
-        for line in columns.lines(prefix: options.keyPrefix, at: server) { printLine(line) }
+        let others = await OtherKeys(
+            after: load, below: advice.options.keyPrefix,
+            isChosen: options.keyPrefix == nil, countsAll: json)
+        report.finish(entries, load, others, warnings: survey?.warnings ?? [], asJSON: json)
     }
 
-    private func counts(_ load: ImportLoad, skipped: Int, _ remaining: RemainingKeys) -> JSONObject
-    {
-        var object = JSONObject()
-        object.add("imported", load.imported)
-        object.add("expired", load.expired)
-        object.add(load.keys.isExact ? "keys" : "keys_at_most", load.keys.count)
-        if options.skipKeyless { object.add("skipped", skipped) }
-        if load.replaced.isKnown { object.add("replaced", load.replaced.count) }
-        if let count = remaining.count { object.add("other_keys", count) }
-        if options.prune { object.add("deleted", remaining.deleted) }
-        if isChosen {
-            object.add("prefix", options.keyPrefix ?? "")
-            object.add("chosen_options", String(options.words.dropFirst()))
+    /// Compares the input with the stored keys, and writes nothing.
+    /// - Parameter refusal: applies unless all keys of the prefix are rows of this input.
+    private func check(
+        _ survey: ImportSurvey, _ load: inout ImportLoad, _ advice: ImportAdvice,
+        refusal: CommandFailure?
+    ) async throws(CommandFailure) {
+        let equal: Int
+        do throws(CommandFailure) {
+            equal = try await load.check(survey)
+        } catch {
+            throw error.diagnosis?.code == StoredValues.refusalCode ? refusal ?? error : error
         }
-        return object
+        if let refusal, let prefix = advice.options.keyPrefix {
+            let count = try await stored.repeating { () async throws(CommandFailure) in
+                try await stored.count(prefix)
+            }
+            guard count == equal else { throw refusal }
+        }
+        try await refuseSurplus(after: survey.count, load, advice)
     }
 
-    /// Scripts compare this line, so it names the number of keys only if that is another one.
-    private func summary(_ load: ImportLoad, skipped: Int, deleted: Int) -> String {
-        var parts = [load.importedText]
-        if load.keys.count < load.imported || !load.keys.isExact {
-            parts.append("\(load.keys.isExact ? "" : "at most ")\(counted(load.keys.count)) stored")
-        }
-        if load.expired > 0 { parts.append("\(load.expired) had expired") }
-        if skipped > 0 { parts.append("\(skipped) had no key") }
-        if deleted > 0 { parts.append("\(counted(deleted, "later row", "later rows")) deleted") }
-        return parts.joined(separator: "; ")
-    }
-
-    private func warnings(_ entries: ImportEntries, _ load: ImportLoad) -> [Diagnosis] {
-        var all = repetition(load, entries.advice) + entries.warnings
-        if load.imported == 0, load.expired == 0 {
-            let fact = "there is no entry in the input; a failed export leaves an empty file"
-            all.append(Diagnosis(.warning, "input_empty", fact, advice: nil))
-        }
-        if Set(options.keyColumn).count > 1, load.repeated == nil {
-            all.append(
-                Diagnosis(
-                    .warning, "key_column_ignored", "only the last --key-column is the key",
-                    advice: entries.advice.keys(trying: options.keyColumn)))
-        }
-        if isChosen, let doubt = entries.advice.doubtAboutFirstRow { all.append(doubt) }
-        var refinements = entries.refinements
-        if !json, server.space == .versioned, let types = entries.typesAdvice {
-            refinements.append(types)
-        }
-        // Their commands would lose the same rows again.
-        if load.repeated != nil || entries.mayLackRows {
-            for index in refinements.indices { refinements[index].advice = nil }
-        }
-        return all + refinements
-    }
-
-    private func repetition(_ load: ImportLoad, _ advice: ImportAdvice) -> [Diagnosis] {
-        guard let entry = load.repeated else { return [] }
-        let count = load.imported - load.keys.count
-        let fact =
-            "line \(entry.line) replaces an earlier row with the key \(CSVReader.shown(entry.key))"
-            + (count > 1 ? " (\(count) such lines)" : "")
-        let command =
-            options.keyColumn.count > 1
-            ? advice.keys(trying: options.keyColumn) : advice.keys(or: "--key-columns A,B")
-        return [
-            Diagnosis(.warning, "key_repeated", fact, advice: options.keys == nil ? nil : command)
-        ]
+    private func refuseSurplus(
+        after lastRow: Int, _ load: ImportLoad, _ advice: ImportAdvice
+    ) async throws(CommandFailure) {
+        let options = advice.options
+        guard options.rowNumbers, !options.prune, lastRow > 0, !load.values.wasPrefixEmpty,
+            load.values.mayRead(Bytes((options.keyPrefix ?? "").utf8))
+        else { return }
+        try await NumberedRows(advice, in: stored).refuseSurplus(after: lastRow)
     }
 
     private func copy(
-        _ entries: inout ImportEntries, to load: inout ImportLoad, _ columns: inout ImportedColumns
+        _ entries: inout ImportEntries, to load: inout ImportLoad, _ report: inout ImportReport
     ) async throws(CommandFailure) {
         var progress = ProgressLine()
         defer { progress.clear() }
-        while let entry = try await next(&entries, &load) {
-            entries.noteStored()
-            if entries.hasTypes { columns.add(entry) }
-            guard load.add(entry) else { continue }
-            try await load.flush()
-            progress.show(load.importedText)
+        // A survey has compared the keys of any other input.
+        var keys = entries.advice.source.isStream ? RepeatedKeys(entries.advice) : nil
+        let hasRecords = entries.hasRecords
+        func note(_ entry: ImportEntry) throws(CommandFailure) {
+            try keys?.add(entry, at: 0)
+            if hasRecords { report.columns.add(entry) }
         }
-        try await load.flush()
-    }
-
-    /// Reads an entry. Before it reports invalid input, it writes the preceding entries, unless
-    /// they may be damaged too.
-    private func next(
-        _ entries: inout ImportEntries, _ load: inout ImportLoad
-    ) async throws(CommandFailure) -> ImportEntry? {
-        do throws(CommandFailure) {
-            return try entries.next()
-        } catch {
-            if !entries.input.isUnconfirmed { try await load.flush() }
-            throw error
+        while let batch = try ImportBatch(from: &entries, check: note) {
+            try await load.write(batch)
+            entries.advice.hasStored = true
+            keys?.advice.hasStored = true
+            progress.show(ImportReport.imported(load.written))
         }
-    }
-
-    private func source() throws(CommandFailure) -> ImportInput.Source {
-        let command = server.keyCommand("import" + (json ? " --json" : ""))
-        var source = try ImportInput.Source(file, command: command) {
-            "Type entries like {\"key\":\"a\",\"value\":\"1\"}, and Ctrl-D to end."
-        }
-        source.inputOptions = options.words
-        return source
+        try entries.checkEnd(count: load.written + load.expired)
+        report.areKeysExact = keys?.seen.isExact ?? true
     }
 }

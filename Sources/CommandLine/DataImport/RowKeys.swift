@@ -14,6 +14,8 @@ package struct RowKeys: Hashable, Sendable {
 
     /// Enough for ten billion rows. Repeated imports rely on it, so it never changes.
     package static let digitsDefault = 10
+    /// Room for most keys with their prefix, so that a key is allocated once.
+    private static let usualBytes = 48
     private static let zero = UInt8(ascii: "0")
 
     /// - Parameter digits: the length to which whole numbers are filled with zeros.
@@ -29,23 +31,30 @@ package struct RowKeys: Hashable, Sendable {
         rowCount += 1
         guard !columns.isEmpty else { return key(ofRow: rowCount) }
         guard cells.contains(where: { !$0.isEmpty }) else { return nil }
-        var key = Bytes()
+        var key = Bytes(capacity: Self.usualBytes)
         for (index, cell) in cells.enumerated() {
             if index > 0 { key.append(UInt8(ascii: "/")) }
             guard Self.isWholeNumber(cell) else {
                 key += cells.count > 1 ? Self.escaped(cell) : cell
                 continue
             }
-            let number = padded(cell)
-            if let length = lengths[index], length != number.count { hasUnevenNumbers = true }
-            lengths[index] = number.count
-            key += number
+            let length = max(digits, cell.count)
+            if let above = lengths[index], above != length { hasUnevenNumbers = true }
+            lengths[index] = length
+            key += repeatElement(Self.zero, count: length - cell.count)
+            key += cell
         }
         return key
     }
 
     /// The key of a row that has no columns for one, counted from 1.
-    package func key(ofRow number: Int) -> Bytes { padded(Bytes("\(number)".utf8)) }
+    package func key(ofRow number: Int) -> Bytes {
+        let text = String(number).utf8
+        var key = Bytes(capacity: Self.usualBytes)
+        key += repeatElement(Self.zero, count: max(0, digits - text.count))
+        key += text
+        return key
+    }
 
     /// The names that the user may have meant, or else one that suggests a key; possibly none.
     package static func likelyColumns(for wanted: [String], among names: [String]) -> [String] {
@@ -55,10 +64,6 @@ package struct RowKeys: Hashable, Sendable {
         }
         if !wanted.isEmpty, nearest.count == wanted.count { return nearest }
         return Array(usable.filter { ["id", "_id", "key"].contains($0.lowercased()) }.prefix(1))
-    }
-
-    private func padded(_ number: Bytes) -> Bytes {
-        Bytes(repeating: Self.zero, count: max(0, digits - number.count)) + number
     }
 
     /// `007` is a code. With further zeros it would get the key of `7`.

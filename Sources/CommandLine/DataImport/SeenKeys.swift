@@ -9,13 +9,17 @@ package struct SeenKeys {
     package private(set) var count = 0
     package private(set) var isExact = true
     private var hashes = Set<UInt64>()
+    /// The hashes that no search has needed yet. An ascending input never needs one.
+    private var unsearched: [UInt64] = []
     private let hashesMax: Int
     /// The greatest key by its bytes, and the greatest of the longest keys, as numbers are ordered.
-    private var greatest = Bytes()
+    private(set) var greatest = Bytes()
     private var longest = Bytes()
 
-    /// - Parameter hashesMax: the default fills a table of 32 MiB.
-    package init(hashesMax: Int = 3_000_000) { self.hashesMax = hashesMax }
+    /// This many hashes fill a table of 32 MiB.
+    package static let hashesDefault = 3_000_000
+
+    package init(hashesMax: Int = hashesDefault) { self.hashesMax = hashesMax }
 
     /// Returns false for a key that is known to have been inserted before.
     package mutating func insert(_ key: Bytes) -> Bool {
@@ -27,10 +31,12 @@ package struct SeenKeys {
         if isGreatest { greatest = key }
         if isLongest { longest = key }
         if !isGreatest, !isLongest {
+            hashes.formUnion(unsearched)
+            unsearched.removeAll(keepingCapacity: true)
             guard !hashes.contains(hash) else { return false }
             if count > hashesMax { isExact = false }
         }
-        if count < hashesMax { hashes.insert(hash) }
+        if count < hashesMax { unsearched.append(hash) }
         count += 1
         return true
     }

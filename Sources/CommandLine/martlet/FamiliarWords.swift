@@ -43,7 +43,8 @@ enum FamiliarWords {
         ("--join", ["--peers", "--cluster", "--retry-join"]),
         ("--ttl", ["--ex", "--expire", "--expires", "--expiry", "--lease"]),
         ("--if-absent", ["--nx"]), ("--limit", ["--count", "--max"]),
-        ("--prefix", ["--recurse", "--recursive"]), ("--keys", ["--keys-only"]),
+        ("--prefix", ["--recurse", "--recursive", "--key-prefix"]),
+        ("--keys", ["--keys-only"]),
         ("--file", ["--out", "--output-file"]),
     ]
 

@@ -6,7 +6,7 @@ import Testing
 @Suite struct CSVReaderTests {
     private struct Outcome: Equatable {
         var entries: [ImportEntry] = []
-        var warnings: [CSVReader.Warning.Kind] = []
+        var warnings: [CSVWarnings.Kind] = []
 
         var pairs: [String] {
             entries.map { String(decoding: $0.key + [0x3D] + $0.value, as: UTF8.self) }
@@ -16,16 +16,16 @@ import Testing
     private func read(
         _ start: some Sequence<UInt8>, then pieces: [Bytes] = [], keyColumn: String? = nil
     ) throws(CSVMistake) -> Outcome {
-        let layout = CSVLayout(keys: keyColumn.map { RowKeys(columns: [$0]) })
+        var layout = CSVLayout(keys: keyColumn.map { RowKeys(columns: [$0]) })
+        layout.hasQuotes = true
         var reader = try CSVReader(start: Bytes(start), layout: layout)
         var outcome = Outcome()
-        while let entry = try reader.next() { outcome.entries.append(entry) }
         for piece in pieces {
+            while let entry = try reader.next(isAtEnd: false) { outcome.entries.append(entry) }
             reader.append(piece)
-            while let entry = try reader.next() { outcome.entries.append(entry) }
         }
-        if let entry = try reader.last() { outcome.entries.append(entry) }
-        outcome.warnings = reader.warnings.map(\.kind)
+        while let entry = try reader.next(isAtEnd: true) { outcome.entries.append(entry) }
+        outcome.warnings = reader.warnings.all.map(\.kind)
         return outcome
     }
 
@@ -36,7 +36,7 @@ import Testing
         "\u{FEFF}\"key\",\"value\"\n\"a\",\"1,5\"\n\"b\",\"ü\"\n", "Value ;KEY \n1,5;a\nü;b\n",
         "sep=:\nkey:value\na:1,5\nb:ü\n", "\"sep=;\"\r\nkey;value\na;1,5\nb;ü\n",
         "key, value\na, \"1,5\"\nb, ü\n", "\n\nkey;value;\na;1,5;\n\n  \n;;\nb;ü;\n;;\n\n",
-        ",key,value\n0,a,\"1,5\"\n1,b,ü\n", "key_base64;value\nYQ==;1,5\nYg==;ü\n",
+        "key_base64;value\nYQ==;1,5\nYg==;ü\n",
     ]) func layouts(_ text: String) throws {
         let outcome = try read(text.utf8)
         #expect(outcome.pairs == ["a=1,5", "b=ü"])
@@ -73,16 +73,17 @@ import Testing
         }
     }
 
-    @Test func rowsBecomeObjects() throws {
-        let text = "Id\n\n;ID;Name;Price;\n0;007;\"A \"\"B\"\"\";1,50;\n;8;;;\n"
+    private func members(_ text: String, keyColumn: String) throws -> [String] {
+        let layout = CSVLayout(keys: RowKeys(columns: [keyColumn]))
+        return try CSVReader(start: Bytes(text.utf8), layout: layout).members.map(\.name)
+    }
+
+    @Test func aTitleMayBeTheNameOfTheKey() throws {
+        let text = "Id\n\n;ID;Name;Price;\n0;007;\"A \"\"B\"\"\";1,50;\n1;8;x;2;\n"
         let outcome = try read(text.utf8, keyColumn: "id")
+        #expect(outcome.pairs == ["007=", "8="] && outcome.warnings == [.title])
         #expect(
-            outcome.pairs == [
-                #"007={"column_1":"0","ID":"007","Name":"A \"B\"","Price":"1,50"}"#,
-                #"8={"ID":"8","Name":"","Price":""}"#,
-            ])
-        #expect(outcome.warnings == [.title])
-        #expect(try read("id\n1\n".utf8, keyColumn: "id").pairs == [#"1={"id":"1"}"#])
+            try members(text, keyColumn: "id") == ["column_1", "ID", "Name", "Price", "column_5"])
     }
 
     @Test func expiriesHaveColumns() throws {
@@ -93,38 +94,15 @@ import Testing
     }
 
     @Test(arguments: [
-        ("Prices, \"net\"\nby:,ada\n\nkey,value\na,1\n", "a=1", CSVReader.Warning.Kind.title),
-        ("key,ttl,value\na,60,1\n", "a=1", .columns), ("key,value\na, 1\n", "a= 1", .spaces),
-        ("key,value\na,1\n\u{FEFF}key,value\n", "a=1", .header),
-        ("key\tvalue\na\t\"x\nb\ty\"\n", "a=x\nb\ty", .quotedRows),
-        ("key\tvalue\na\t\"x\nb\ty\n", "b=y", .bareQuotes),
-        ("key\tvalue\na\t\"x\" y\n", "a=\"x\" y", .bareQuotes),
-        ("key,value\na,1\nTotal,1\n", "Total=1", .total),
-    ]) func surprisesAreWarnings(_ text: String, _ last: String, _ kind: CSVReader.Warning.Kind)
-        throws
-    {
+        ("Prices\nby:,ada\n\nkey,value\na,1\n", CSVWarnings.Kind.title),
+        ("key,value\na,1\n\u{FEFF}key,value\n", .header),
+    ]) func skippedLinesAreWarnings(_ text: String, _ kind: CSVWarnings.Kind) throws {
         let outcome = try read(text.utf8)
-        #expect(outcome.pairs.last == last && outcome.warnings == [kind])
+        #expect(outcome.pairs == ["a=1"] && outcome.warnings == [kind])
     }
 
-    @Test func numberedRowsWithoutValuesAreReported() throws {
-        let layout = CSVLayout(keys: RowKeys(columns: []))
-        var reader = try CSVReader(start: Bytes("a,b\n\n,\n1,2\n".utf8), layout: layout)
-        #expect(try reader.next()?.line == 4)
-        #expect(reader.warnings.map(\.kind) == [.empty] && reader.warnings[0].count == 1)
-    }
-
-    @Test func theSampleMisleadsNoAdvice() throws {
-        func sample(_ text: String) throws -> CSVSample {
-            try #require(CSVReader.sample(Bytes(text.utf8), layout: CSVLayout()))
-        }
-        #expect(try sample("a,b\n1,2\n").isOrdinary && sample("email\nada@a.org\n").isOrdinary)
-        for text in ["a,b\n", "Dear Ada,\nthank you.\nYours\n", "one\ntwo\n"] {
-            #expect(try !sample(text).isOrdinary, "\(text)")
-        }
-        let rows = String(repeating: "a\tb\n", count: 200)
-        #expect(try !sample(rows).hasQuotedRows)
-        #expect(try sample(rows + "c\t\"d\ne\tf\"\n").hasQuotedRows)
+    @Test func theValuesOfEntriesKeepTheirSpaces() throws {
+        #expect(try read("key,value\na, 1 \n".utf8).pairs == ["a= 1 "])
     }
 
     @Test(
@@ -146,40 +124,18 @@ import Testing
     {
         #expect(CSVReader.sample(Bytes(text.utf8), layout: CSVLayout())?.hasHeader == verdict)
         let layout = CSVLayout(keys: RowKeys(columns: []))
-        let warnings = try CSVReader(start: Bytes(text.utf8), layout: layout).warnings
-        #expect(warnings.map(\.kind) == (verdict == true ? [] : [.doubtfulHeader]))
+        let reader = try? CSVReader(start: Bytes(text.utf8), layout: layout)
+        #expect((reader != nil) == (verdict == true))
     }
 
     @Test func lastColumnsNeedNoName() throws {
-        let outcome = try read("a,column_4,,\n1,x,y,z\n2,x, ,\n3,x".utf8, keyColumn: "a")
-        #expect(
-            outcome.pairs == [
-                #"1={"a":"1","column_4":"x","column_3":"y","column_4_4":"z"}"#,
-                #"2={"a":"2","column_4":"x"}"#, #"3={"a":"3","column_4":"x"}"#,
-            ])
+        let text = "a,column_4,,\n1,x,y,z\n2,x, ,\n3,x"
+        #expect(try read(text.utf8, keyColumn: "a").entries.count == 3)
+        #expect(try members(text, keyColumn: "a") == ["a", "column_4", "column_3", "column_4_4"])
         let shifted = #expect(throws: CSVMistake.self) {
-            try read("a,b,\n1,Lovelace, Ada,\n".utf8, keyColumn: "a")
+            try read("a,b,\n0,Bob,\n1,Lovelace, Ada,\n2,Eve,\n".utf8, keyColumn: "a")
         }
         #expect(shifted?.fact.contains("more cells than the header's 3") == true)
-    }
-
-    @Test func encodings() throws {
-        let header = Bytes("key,value\n".utf8)
-        let western: Bytes = [0x61, 0x2C, 0xFC, 0x20, 0x80, 0x20, 0x9F, 0x0A]
-        let outcome = try read(header + western)
-        #expect(outcome.pairs == ["a=ü € Ÿ"] && outcome.warnings == [.encoding])
-        let named = try read([0x4E, 0xBA, 0x0A, 0x31], keyColumn: "Nº")
-        #expect(named.pairs == [#"1={"Nº":"1"}"#])
-        let cyrillic: Bytes = [0x61, 0x2C, 0xCF, 0xF0, 0xE8, 0xE2, 0xE5, 0xF2]
-        let other = #expect(throws: CSVMistake.self) { try read(header + cyrillic) }
-        #expect(other?.remedy == .convertEncoding(from: "WINDOWS-1251"))
-        let french = Bytes("a,Fran".utf8) + [0x8D] + Bytes("ois".utf8)
-        let latin = #expect(throws: CSVMistake.self) { try read(header + french) }
-        #expect(latin?.remedy == .convertEncoding(from: "MACINTOSH"))
-        let utf8 = Bytes("b,ü\n".utf8)
-        for mixed in [western + utf8, utf8 + western] {
-            #expect(#expect(throws: CSVMistake.self) { try read(header + mixed) }?.line == 3)
-        }
     }
 
     @Test(arguments: [
@@ -190,6 +146,7 @@ import Testing
         ("key,value,Value\n", 1, "2 columns"), ("key,value_base64\na,!\n", 2, "not base64"),
         ("key,value,ttl_seconds\na,1,0\n", 2, "from 1 to"),
         ("key,value,expires_at\na,1,2026-12-24 18:00\n", 2, "no time zone"),
+        (",key,value\n0,a,1\n", 1, "which key each row gets"),
         ("Staff\nid;name\n1;Ada\n", 2, "this line has \"id\", \"name\""),
     ]) func mistakesNameTheirLine(_ text: String, _ line: Int, _ fact: String) {
         let mistake = #expect(throws: CSVMistake.self) { try read(text.utf8) }
@@ -206,7 +163,7 @@ import Testing
 
     @Test func columnsWithTheSameNameAreAllKept() throws {
         let outcome = try read("a,b,b,b_3\n1,2,3,4".utf8, keyColumn: "a")
-        #expect(outcome.pairs == [#"1={"a":"1","b":"2","b_3_3":"3","b_3":"4"}"#])
+        #expect(try members("a,b,b,b_3\n1,2,3,4", keyColumn: "a") == ["a", "b", "b_3_3", "b_3"])
         #expect(outcome.warnings == [.names])
     }
 

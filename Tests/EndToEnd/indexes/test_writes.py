@@ -108,7 +108,7 @@ def test_a_batch_with_many_entries_keeps_its_order(rows):
 def test_an_import(divided, rows, tmp_path):
     file = tmp_path / "rows.ndjson"
     file.write_text('{"id":"a","tags":["import"]}\n{"id":"z","tags":["import"]}\n')
-    divided.command("kv", "import", str(file), "--prefix", "r/", "--key-column", "id")
+    divided.command("kv", "import", str(file), "--prefix", "r/", "--key-column", "id", "--replace")
     assert tagged(rows, "import") == ["r/a", "r/z"]
 
 

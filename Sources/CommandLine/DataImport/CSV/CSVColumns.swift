@@ -1,30 +1,8 @@
 /// Turns a row of a table into an entry, by the names in the header.
 ///
-/// Cells are text and stay text: `007` and `1,5` are stored as they are, also in a JSON object.
+/// The value of a whole row stays empty, because `TableTypes` makes it.
 internal import Base
 internal import Terminal
-
-/// Why a table cannot be imported.
-package struct CSVMistake: Error, Hashable, Sendable {
-    package enum Remedy: Hashable, Sendable {
-        /// The fact says what to change in the file.
-        case edit
-        /// The file may have this encoding. Nil if its lines have different ones.
-        case convertEncoding(from: String?)
-        /// The header lacks the wanted columns. These ones may have been meant.
-        case nameKeyColumns([String])
-        /// Not every row has a key.
-        case numberRows
-        case ignoreQuotes
-        case allowShortRows
-        /// The header may lack its first cell.
-        case addRowNames
-    }
-
-    package var line: Int
-    package var fact: String
-    package var remedy = Remedy.edit
-}
 
 struct CSVColumns {
     private struct Source {
@@ -46,14 +24,7 @@ struct CSVColumns {
     /// The number of cells up to the last named column.
     private let width: Int
     /// The number of cells up to the last column that is required.
-    let widthMin: Int
-
-    /// The named columns that are not imported.
-    var ignored: [String] {
-        guard let value else { return [] }
-        let used = [keySources[0].column, value.column, timeToLive, expiresAt]
-        return names.indices.filter { !used.contains($0) && !names[$0].isEmpty }.map { names[$0] }
-    }
+    private let widthMin: Int
 
     /// - Parameter header: one that `CSVHeader.find` has returned for these `keys`.
     init(_ header: CSVHeader, keys: RowKeys?) throws(CSVMistake) {
@@ -94,24 +65,24 @@ struct CSVColumns {
         }
     }
 
-    /// Checks the number of cells, and returns at least one for each of `members`.
-    func fitted(_ cells: [Bytes], line: Int) throws(CSVMistake) -> [Bytes] {
-        guard cells.count >= widthMin else {
+    /// Checks the number of cells, and leaves at least one for each of `members`.
+    func fit(_ row: inout CSVRow, hasShortRows: Bool) throws(CSVMistake) {
+        let (count, line) = (row.cells.count, row.line)
+        guard count >= widthMin || hasShortRows else {
             throw CSVMistake(
-                line: line, fact: "it has only \(cells.count) of the table's \(width) cells",
+                line: line, fact: "it has only \(count) of the table's \(width) cells",
                 remedy: .allowShortRows)
         }
-        guard cells.count > width || cells.count < members.count else { return cells }
-        var cells = cells
-        for index in cells.indices.dropFirst(width) where CSVRow.Cell(bytes: cells[index]).isBlank {
-            cells[index] = []
+        guard count > width || count < members.count else { return }
+        for index in row.cells.indices.dropFirst(width) where row.cells[index].isBlank {
+            row.cells[index].bytes = []
         }
         // A longer row than the header has a separator within a cell, which shifts the next cells.
-        if let index = cells.dropFirst(width).firstIndex(where: { !$0.isEmpty }),
-            value != nil || cells.count > names.count
+        if let index = row.cells.dropFirst(width).firstIndex(where: { !$0.isBlank }),
+            value != nil || count > names.count
         {
             let fact =
-                cells.count > names.count
+                count > names.count
                 ? "it has more cells than the header's \(names.count)"
                 : "it has text in column \(index + 1), which has no name"
             throw CSVMistake(
@@ -119,19 +90,18 @@ struct CSVColumns {
                 fact: fact + "; put quotes around a cell that contains the separator, or name the "
                     + "column")
         }
-        return cells + repeatElement([], count: max(0, members.count - cells.count))
+        row.cells += repeatElement(CSVRow.Cell(), count: max(0, members.count - count))
     }
 
     /// Returns nil for a row without a key.
-    /// - Parameter cells: UTF-8 text that `fitted` has returned.
-    mutating func entry(_ cells: [Bytes], line: Int, withObject: Bool) throws(CSVMistake)
-        -> ImportEntry?
-    {
+    /// - Parameter row: one that `fit` has checked.
+    mutating func entry(_ row: CSVRow) throws(CSVMistake) -> ImportEntry? {
+        let (cells, line) = (row.cells, row.line)
         func refused(_ fact: String) -> CSVMistake { CSVMistake(line: line, fact: fact) }
         func bytes(_ source: Source) throws(CSVMistake) -> Bytes {
-            guard source.isBase64 else { return cells[source.column] }
+            guard source.isBase64 else { return cells[source.column].bytes }
             do throws(DecodeError) {
-                return try Base64.decode(cells[source.column])
+                return try Base64.decode(cells[source.column].bytes)
             } catch {
                 throw refused("its \"\(names[source.column])\" is not base64")
             }
@@ -139,7 +109,7 @@ struct CSVColumns {
         var keyCells: [Bytes] = []
         for source in keySources { keyCells.append(try bytes(source)) }
         guard let key = keys.next(keyCells) else { return nil }
-        let value = if let value { try bytes(value) } else { withObject ? object(cells) : Bytes() }
+        let value = if let value { try bytes(value) } else { Bytes() }
         do throws(TimeMistake) {
             return ImportEntry(key: key, value: value, expiry: try expiry(cells), line: line)
         } catch {
@@ -147,10 +117,10 @@ struct CSVColumns {
         }
     }
 
-    private func expiry(_ cells: [Bytes]) throws(TimeMistake) -> ImportEntry.Expiry {
+    private func expiry(_ cells: [CSVRow.Cell]) throws(TimeMistake) -> ImportEntry.Expiry {
         func text(_ column: Int?) -> String? {
             guard let column, column < cells.count else { return nil }
-            let text = CSVRow.Cell(bytes: cells[column]).trimmed
+            let text = cells[column].trimmed
             return text.isEmpty ? nil : String(decoding: text, as: UTF8.self)
         }
         if let seconds = text(timeToLive) {
@@ -160,13 +130,5 @@ struct CSVColumns {
         }
         guard let time = text(expiresAt) else { return .never }
         return try .init(time: time)
-    }
-
-    private func object(_ cells: [Bytes]) -> Bytes {
-        var object = JSONObject()
-        for (member, cell) in zip(members, cells) where member.isNamed || !cell.isEmpty {
-            object.add(member.name, String(decoding: cell, as: UTF8.self))
-        }
-        return Bytes(object.text.utf8)
     }
 }

@@ -20,9 +20,10 @@ struct CSVFirstRow {
     /// The number of cells from which a common property of a column is no coincidence.
     fileprivate static let cellsMin = 4
     /// Words that are frequent in the names of columns, and rare as whole cells.
-    private static let columnWords: Set<Substring> = [
+    fileprivate static let columnWords: Set<Substring> = [
         "id", "key", "value", "name", "title", "type", "kind", "category", "code", "date", "email",
-        "city", "country", "status", "text", "label", "description", "url",
+        "city", "country", "status", "text", "label", "description", "url", "amount", "price",
+        "quantity", "address", "phone",
     ]
 
     init(_ first: CSVRow, above rows: ArraySlice<CSVRow>) {
@@ -31,7 +32,7 @@ struct CSVFirstRow {
         let wordCount = first.cells.count { Self.columnWords.contains($0.lastWord) }
         let yearCount = first.cells.count(where: \.isYear)
         for (index, cell) in first.cells.enumerated() where !cell.isBlank {
-            let below = later.compactMap { $0.cells.dropFirst(index).first }.filter { !$0.isBlank }
+            let below = later.cells(in: index)
             if cell.isYear, !below.mostly(\.isYear) {
                 // Statistics have a column for each year.
                 header += yearCount > 1 || below.count >= Self.cellsMin ? Self.strong : Self.weak
@@ -84,6 +85,22 @@ struct CSVFirstRow {
 }
 
 extension CSVRow {
+    var hasColumnWord: Bool { cells.contains { CSVFirstRow.columnWords.contains($0.lastWord) } }
+
+    /// Whether the other rows have columns of numbers, in which this row has only words of its own.
+    func hasWords(aboveNumbersIn rows: ArraySlice<CSVRow>) -> Bool {
+        var hasWord = false
+        for (index, cell) in cells.enumerated() where !cell.isBlank && !cell.isNullWord {
+            let below = rows.cells(in: index).filter { !$0.isNullWord }
+            guard below.mostly(\.isNumeric) else { continue }
+            guard !cell.bytes.contains(where: \.isDigit), !below.contains(cell) else {
+                return false
+            }
+            hasWord = true
+        }
+        return hasWord
+    }
+
     /// Whether it has words, and then only numbers that rise in equal steps.
     fileprivate var isScale: Bool {
         let rest = cells.prefix(width).drop { !$0.isNumeric }
@@ -114,9 +131,9 @@ extension [CSVRow.Cell] {
 }
 
 extension UInt8 {
-    fileprivate var isDigit: Bool { (0x30...0x39).contains(self) }
+    var isDigit: Bool { (0x30...0x39).contains(self) }
     /// Whether it begins a letter. Each character beyond ASCII counts as one.
-    fileprivate var isLetter: Bool { (0x61...0x7A).contains(self | 0x20) || self >= 0xC0 }
+    var isLetter: Bool { (0x61...0x7A).contains(self | 0x20) || self >= 0xC0 }
 }
 
 extension CSVRow.Cell {
@@ -154,5 +171,11 @@ extension CSVRow.Cell {
     fileprivate var isNullWord: Bool {
         ["null", "\\n", "na", "n/a", "nan", "?", "-"].contains(text)
     }
-    fileprivate var lastWord: Substring { text.split(separator: "_").last ?? "" }
+
+    /// A space separates the words of `First Name`, but not those of `Mexico City`.
+    fileprivate var lastWord: Substring {
+        let text = text
+        let isSpaced = text.hasSuffix(" name") || text.hasSuffix(" id")
+        return text.split(separator: isSpaced ? " " as Character : "_").last ?? ""
+    }
 }

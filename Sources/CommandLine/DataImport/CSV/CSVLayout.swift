@@ -6,11 +6,19 @@ package struct CSVLayout: Hashable, Sendable {
     package var keys: RowKeys?
     /// The names of the columns if the table has no header. Columns beyond them are numbered.
     package var names: [String]?
+    /// Whether the first row below the titles is the header, even if it resembles data.
+    package var hasHeader = false
+    /// The line of the header. All lines above it are titles.
+    package var headerLine: Int?
+    /// The number of rows at the end that are no data. With 0, even sums are data.
+    package var footerRows: Int?
     /// Whether the header lacks a cell for the first column, as R writes it.
     package var hasRowNames = false
     package var separator: UInt8?
-    /// If false, a quotation mark is an ordinary character.
-    package var hasQuotes = true
+    /// If false, a quotation mark is an ordinary character. If nil, it encloses cells, but those
+    /// may not contain lines that resemble rows.
+    package var hasQuotes: Bool?
+    package var shouldKeepSpaces = false
     /// Whether the cells that a row lacks at its end count as empty.
     package var hasShortRows = false
     package var shouldSkipKeyless = false

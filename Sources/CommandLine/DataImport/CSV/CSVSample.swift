@@ -1,30 +1,20 @@
 /// The first rows of a table as one separator divides them, and what their shape suggests.
 ///
-/// The shape is used only if no name of a column identifies the header. A wrong guess must lose no
-/// row silently, so the reader warns about each line that it skips.
+/// A wrong guess must lose no row. So only evident titles are skipped, and the reader refuses a
+/// table in which another line may be the header.
 internal import Base
 
 package struct CSVSample {
-    /// Where a row that has the wanted names stands in the table.
-    enum Place {
-        /// Only titles precede it.
-        case first
-        /// The lines above it have the shape of rows, but may be notes such as `date,2026-12-24`.
-        case belowRows
-        /// It is a row of data below the real header.
-        case data
-    }
-
     let separator: UInt8
     /// The rows that contain text, without a `sep=` line.
     let rows: [CSVRow]
-    /// The input after these rows.
-    private let rest: CSVSplitter
+    /// Whether the user has named the line of the header, with which `rows` then begin.
+    private let beginsWithHeader: Bool
 
     private static let separators = Bytes(",;\t|".utf8)
     /// If several separators fit equally, the one that is rarer within cells wins.
     private static let separatorsByRarity = Bytes("\t;|,".utf8)
-    /// The number of rows that are examined.
+    /// The number of rows that are examined, apart from leading comments.
     private static let rowsMax = 100
 
     /// Returns a sample for each possible separator.
@@ -32,11 +22,14 @@ package struct CSVSample {
         let declared = declaredSeparator(in: start)
         return ((layout.separator ?? declared).map { [$0] } ?? separators).map { separator in
             var splitter = CSVSplitter(
-                separator: separator, hasQuotes: layout.hasQuotes, bytesMax: start.count)
+                separator: separator, hasQuotes: layout.hasQuotes ?? true, bytesMax: start.count)
             splitter.append(start)
-            var rows: [CSVRow] = []
-            while rows.count < rowsMax, let row = splitter.next() ?? splitter.last() {
-                if !row.isBlank, declared == nil || row.line > 1 { rows.append(row) }
+            let firstLine = layout.headerLine ?? (declared == nil ? 1 : 2)
+            var (rows, row, comments) = ([CSVRow](), CSVRow(), 0)
+            while rows.count < comments + rowsMax, splitter.next(into: &row, isAtEnd: true) {
+                guard !row.isBlank, row.line >= firstLine else { continue }
+                if comments == rows.count, row.isComment { comments += 1 }
+                rows.append(row)
             }
             if layout.hasRowNames {
                 let width = commonest(rows.map(\.cells.count)).value
@@ -45,48 +38,89 @@ package struct CSVSample {
                     rows[index].cells.insert(CSVRow.Cell(), at: 0)
                 }
             }
-            return CSVSample(separator: separator, rows: rows, rest: splitter)
+            return CSVSample(
+                separator: separator, rows: rows, beginsWithHeader: layout.headerLine != nil)
         }
     }
 
     /// Returns the sample whose separator divides most rows alike.
     static func likeliest(in start: Bytes, _ layout: CSVLayout) -> CSVSample? {
         func rank(_ sample: CSVSample) -> (Int, Int) {
-            let divided = sample.rows.filter { $0.cells.count > 1 }
+            let rows = sample.unmarkedRows
+            let divided = rows.filter { $0.cells.count > 1 }
             let alike = commonest(divided.filter { $0.fault == nil }.map(\.cells.count))
             let hasColumns =
-                2 * divided.count > sample.rows.count || sample.body.first?.isWide == true
+                2 * divided.count > rows.count
+                || (sample.body.first?.isWide == true && !divided.isEmpty)
             let rarity = separatorsByRarity.firstIndex(of: sample.separator) ?? 0
             return (hasColumns ? divided.count + alike.count : -divided.count, -rarity)
         }
         return all(in: start, layout).max { rank($0) < rank($1) }
     }
 
-    /// The rows below the titles. A title is a comment, a row of at most half the usual width, or a
-    /// narrow row above an empty line.
+    /// The rows from the first one that is neither a comment nor a label with its value.
+    private var unmarkedRows: ArraySlice<CSVRow> {
+        rows[(rows.firstIndex { !$0.isComment && !$0.isLabelled } ?? 0)...]
+    }
+
+    /// The rows below the evident titles. Those are comments, labels with a value, rows of at most
+    /// half the usual width, and rows of an unusual width above an empty line.
     var body: ArraySlice<CSVRow> {
-        let width = Self.commonest(rows.filter { !$0.isComment }.map(\.width)).value
-        let first = rows.indices.first { index in
-            let row = rows[index]
-            let isApart = index + 1 < rows.count && rows[index + 1].line > row.line + 1
-            return row.width >= width || !(row.isComment || isApart || 2 * row.width <= width)
+        guard !beginsWithHeader else { return rows[...] }
+        let width = Self.commonest(unmarkedRows.map(\.width)).value
+        let count = Self.commonest(unmarkedRows.map(\.cells.count)).value
+        let unusual = rows.prefix {
+            $0.isComment || $0.isLabelled || $0.width < width || $0.cells.count > count
         }
-        return rows[(first ?? 0)...]
+        let apart = rows.indices.prefix(unusual.count + 1).last(where: isBelowGap) ?? 0
+        let first = rows[apart...].firstIndex {
+            !$0.isComment && !$0.isLabelled && 2 * $0.width > width
+        }
+        guard let first, first > 0 else { return rows[...] }
+        // The header itself may resemble a title, as `# x,y` does.
+        let above = rows[first - 1]
+        let mayBeHeader = above.cells.count >= count && 2 * above.width > width
+        guard mayBeHeader, isHeader(first) != true else { return rows[first...] }
+        return rows[(above.isComment || isHeader(first) == false ? first - 1 : first)...]
     }
 
     /// Whether the first row of the body names the columns; nil if nothing tells.
-    package var hasHeader: Bool? {
-        body.first.flatMap { CSVFirstRow($0, above: body.dropFirst()).isHeader }
-    }
+    package var hasHeader: Bool? { rows.isEmpty ? nil : isHeader(body.startIndex) }
 
-    /// Whether the text is evidently a table, with only one reading. Any text has one column, and
-    /// the lines of prose or code have varying numbers of separators.
-    package var isOrdinary: Bool {
-        guard body.count > 1, let width = body.first?.cells.count, !hasQuotedRows else {
+    /// Whether the first row cannot be a header: each of its words is a value in other rows too.
+    package var beginsWithData: Bool {
+        let body = body
+        guard hasHeader == false, rows[..<body.startIndex].allSatisfy(\.isRemark) else {
             return false
         }
-        let alike = body.dropFirst().count { $0.cells.count == width }
-        return 2 * alike >= body.count && (width > 1 || (hasHeader == true && body == rows[...]))
+        return rows[body.startIndex].cells.enumerated().allSatisfy { column, cell in
+            cell.isBlank || cell.isNumeric || body.dropFirst().cells(in: column).contains(cell)
+        }
+    }
+
+    /// Whether the lines above the body have numbers at their start, as another table would.
+    var hasTableAsTitle: Bool {
+        rows[..<body.startIndex].count { !$0.isComment && $0.cells[0].isNumeric } > 1
+    }
+
+    /// A later row of the body that may be the header, because it has words above the numbers.
+    var secondHeader: CSVRow? {
+        let body = body
+        let index = body.indices.dropFirst().first { index in
+            let row = rows[index]
+            let isPlaced = index == body.startIndex + 1 || isBelowGap(index) || row.hasColumnWord
+            return isPlaced && row.cells != body.first?.cells
+                && row.hasWords(aboveNumbersIn: body[(index + 1)...])
+        }
+        return index.map { rows[$0] }
+    }
+
+    private func isHeader(_ index: Int) -> Bool? {
+        CSVFirstRow(rows[index], above: rows[(index + 1)...]).isHeader
+    }
+
+    private func isBelowGap(_ index: Int) -> Bool {
+        index > 0 && rows[index].line > rows[index - 1].lastLine + 1
     }
 
     /// Whether the rows have one cell more than the header. Its first name may be missing, but each
@@ -109,31 +143,15 @@ package struct CSVSample {
             && later.contains { $0.width > count }
     }
 
-    func place(ofLine line: Int) -> Place {
-        let body = body
-        let above = body.prefix { $0.line < line }
-        guard let row = body.dropFirst(above.count).first, let last = above.last,
-            last.cells.count == row.cells.count, last.lastLine + 1 == line
-        else { return .first }
-        let resemblesData = above.count > 1 || row.cells.contains(where: \.isNumeric)
-        let isWide = row.width > 2 && above.allSatisfy { $0.width >= row.width }
-        return resemblesData && isWide && hasHeader == true && isOrdinary ? .data : .belowRows
-    }
-
-    /// Whether it is TSV in which quotes may swallow rows.
-    package var hasQuotedRows: Bool {
-        guard separator == 0x09, let width = body.first?.cells.count, width > 1 else {
-            return false
-        }
-        let later = sequence(state: rest) { $0.next() ?? $0.last() }
-        return (body + later).contains { $0.containsRows(of: width, separator: separator) }
-    }
-
     /// The most frequent value, and of several the greatest.
     private static func commonest(_ values: [Int]) -> (value: Int, count: Int) {
         let counts = Dictionary(values.map { ($0, 1) }, uniquingKeysWith: +)
         let best = counts.max { ($0.value, $0.key) < ($1.value, $1.key) }
         return (best?.key ?? 0, best?.value ?? 0)
+    }
+
+    static func declaresSeparator(_ row: CSVRow) -> Bool {
+        declaredSeparator(in: row.cells[0].bytes + separators) != nil
     }
 
     /// Reads Excel's first line `sep=;`, which may be in quotes.
@@ -148,7 +166,29 @@ extension CSVRow {
     /// The number of cells up to the last one with text.
     var width: Int { cells.lastIndex { !$0.isBlank }.map { $0 + 1 } ?? 0 }
 
-    fileprivate var lastLine: Int { line + cells.flatMap(\.bytes).count { $0 == 0x0A } }
+    /// Whether it is a fence of Markdown, or a comment that cannot be a value such as `#ff0000`.
+    var isRemark: Bool {
+        guard isComment else { return cells.count == 1 && cells[0].bytes.starts(with: "```".utf8) }
+        return cells[0].bytes.count == 1 || cells[0].bytes[1] == 0x20
+    }
+
+    /// Whether it is a label with its value, such as `Account:,Main`.
+    var isLabelled: Bool {
+        func isLabel(_ cell: Cell) -> Bool { cell.bytes.last == UInt8(ascii: ":") }
+        return isLabel(cells[0]) && !cells.dropFirst().contains(where: isLabel)
+    }
+
     fileprivate var isWide: Bool { cells.count > 1 && fault == nil }
-    fileprivate var isComment: Bool { cells[0].bytes.starts(with: "# ".utf8) }
+
+    /// A first column may be called `#`.
+    fileprivate var isComment: Bool {
+        cells[0].bytes.first == UInt8(ascii: "#") && (cells[0].bytes.count > 1 || width == 1)
+    }
+}
+
+extension Collection<CSVRow> {
+    /// The cells of a column that have text.
+    func cells(in column: Int) -> [CSVRow.Cell] {
+        compactMap { $0.cells.dropFirst(column).first }.filter { !$0.isBlank }
+    }
 }

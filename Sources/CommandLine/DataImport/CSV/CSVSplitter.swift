@@ -2,8 +2,8 @@
 /// row.
 ///
 /// Lines may end with LF, CRLF or CR. A quotation mark is special only at the start of a cell, and
-/// spaces around a quoted cell are dropped. The splitter works on bytes, because UTF-8 and
-/// Windows-1252 agree on all special characters.
+/// spaces around a quoted cell are dropped. An import splits its input several times, so the
+/// splitter reuses the memory of earlier rows.
 internal import Base
 
 struct CSVRow: Hashable {
@@ -18,7 +18,10 @@ struct CSVRow: Hashable {
 
     var cells: [Cell] = []
     /// The line on which the row begins, from 1.
-    var line: Int
+    var line = 1
+    var lastLine = 1
+    /// The length of the row in the input.
+    var byteCount = 0
     var fault: Fault?
 
     var isBlank: Bool { cells.allSatisfy(\.isBlank) }
@@ -26,9 +29,7 @@ struct CSVRow: Hashable {
     /// Whether several of its lines would be complete rows if quotes had no meaning.
     func containsRows(of width: Int, separator: UInt8) -> Bool {
         func isLineEnd(_ byte: UInt8) -> Bool { byte == 0x0A || byte == 0x0D }
-        guard cells.contains(where: { $0.isQuoted && $0.bytes.contains(where: isLineEnd) }) else {
-            return false
-        }
+        guard lastLine > line else { return false }
         let text = Bytes(cells.map(\.bytes).joined(separator: [separator]))
         let widths = text.split(whereSeparator: isLineEnd).map { line in
             line.count { $0 == separator } + 1
@@ -43,10 +44,15 @@ extension CSVRow.Cell {
     var isBlank: Bool { bytes.allSatisfy { $0 == 0x20 || $0 == 0x09 } }
 
     /// The bytes without the spaces around them.
-    var trimmed: Bytes {
-        var rest = bytes.drop { $0 == 0x20 }
-        while rest.last == 0x20 { rest.removeLast() }
-        return Bytes(rest)
+    var trimmed: Bytes { bytes.withUnsafeBytes { Bytes($0.withoutSpaces) } }
+}
+
+extension UnsafeRawBufferPointer {
+    var withoutSpaces: Self {
+        var (start, end) = (0, count)
+        while start < end, self[start] == 0x20 { start += 1 }
+        while start < end, self[end - 1] == 0x20 { end -= 1 }
+        return Self(rebasing: self[start..<end])
     }
 }
 
@@ -71,9 +77,9 @@ struct CSVSplitter {
     private var isAfterReturn = false
 
     private var state = State.start
-    private var row = CSVRow(line: 1)
-    private var rowBytes = 0
-    private var cell = CSVRow.Cell()
+    private var row = CSVRow(cells: [CSVRow.Cell()])
+    /// The index of the current cell. Later cells of `row` are left from an earlier row.
+    private var column = 0
 
     /// Spreadsheets have 16,384 columns. Each cell needs memory even if it is empty.
     private static let cellsMax = 65_536
@@ -93,76 +99,89 @@ struct CSVSplitter {
         index = 0
     }
 
-    /// The next row; nil if more input is needed.
-    mutating func next() -> CSVRow? {
+    /// Replaces `result` by the next row. Returns false if more input is needed.
+    /// - Parameter isAtEnd: whether no input follows, so that a row needs no line break.
+    mutating func next(into result: inout CSVRow, isAtEnd: Bool) -> Bool {
+        let chunk = chunk
+        if !chunk.withUnsafeBytes({ readRow(from: $0) }) {
+            guard isAtEnd, row.byteCount > 0 else { return false }
+            if state == .quoted { row.fault = .unclosedQuote }
+        }
+        row.cells.removeLast(row.cells.count - column - 1)
+        swap(&row, &result)
+        (row.line, row.lastLine, row.byteCount, row.fault) = (line, line, 0, nil)
+        beginCell(0)
+        return true
+    }
+
+    /// Returns false if the chunk ends before the row.
+    private mutating func readRow(from chunk: UnsafeRawBufferPointer) -> Bool {
         while index < chunk.count {
             let byte = chunk[index]
             index += 1
-            rowBytes += 1
+            row.byteCount += 1
             let completesLineEnd = byte == 0x0A && isAfterReturn
             isAfterReturn = byte == 0x0D
             let isLineEnd = byte == 0x0D || byte == 0x0A
             if isLineEnd, !completesLineEnd { line += 1 }
             if state == .quoted {
-                if byte == Self.quote { state = .quote } else { cell.bytes.append(byte) }
+                row.lastLine = line
+                if byte == Self.quote {
+                    state = .quote
+                } else if isLineEnd {
+                    row.cells[column].bytes.append(byte)
+                } else {
+                    appendText(of: chunk, upTo: Self.quote)
+                }
             } else if completesLineEnd {
-                rowBytes = 0
+                row.byteCount = 0
             } else if isLineEnd {
-                return finishRow()
+                return true
             } else {
-                readOutsideQuotes(byte)
+                readOutsideQuotes(byte, of: chunk)
             }
-            if rowBytes > bytesMax || row.cells.count >= Self.cellsMax {
+            if row.byteCount > bytesMax || column >= Self.cellsMax {
                 row.fault = state == .quoted ? .unclosedQuote : .tooLong
-                return finishRow()
+                return true
             }
         }
-        return nil
+        return false
     }
 
-    /// The row at the end of the input, which no line break has ended; nil if there is none.
-    mutating func last() -> CSVRow? {
-        guard rowBytes > 0 else { return nil }
-        if state == .quoted { row.fault = .unclosedQuote }
-        return finishRow()
-    }
-
-    private mutating func readOutsideQuotes(_ byte: UInt8) {
+    private mutating func readOutsideQuotes(_ byte: UInt8, of chunk: UnsafeRawBufferPointer) {
         switch (state, byte) {
-        case (_, separator): finishCell()
+        case (_, separator): beginCell(column + 1)
         case (.start, Self.quote) where hasQuotes:
-            cell = CSVRow.Cell(isQuoted: true)
+            row.cells[column].bytes.removeAll(keepingCapacity: true)
+            row.cells[column].isQuoted = true
             state = .quoted
         case (.quote, Self.quote):
-            cell.bytes.append(byte)
+            row.cells[column].bytes.append(byte)
             state = .quoted
         case (.quote, 0x20), (.closed, 0x20): state = .closed
-        case (.start, 0x20): cell.bytes.append(byte)
+        case (.start, 0x20): row.cells[column].bytes.append(byte)
         default:
-            if cell.isQuoted { row.fault = .textAfterQuote }
-            appendPlainText()
+            if state == .quote || state == .closed { row.fault = .textAfterQuote }
+            appendText(of: chunk, upTo: separator)
             state = .plain
         }
     }
 
-    /// Adds the last byte and the following ones of its cell at once, so that the cell grows once.
-    private mutating func appendPlainText() {
-        let (start, separator) = (index - 1, separator)
-        let allowed = chunk[index...].prefix(max(0, bytesMax - rowBytes))
-        index = allowed.prefix { $0 != separator && $0 != 0x0A && $0 != 0x0D }.endIndex
-        rowBytes += index - start - 1
-        cell.bytes += chunk[start..<index]
+    /// Adds the last byte and the following ones of its line at once, so that the cell grows once.
+    private mutating func appendText(of chunk: UnsafeRawBufferPointer, upTo stop: UInt8) {
+        let limit = min(chunk.count, index + max(0, bytesMax - row.byteCount))
+        var end = index
+        while end < limit, chunk[end] != stop, chunk[end] != 0x0A, chunk[end] != 0x0D { end += 1 }
+        let text = UnsafeRawBufferPointer(rebasing: chunk[(index - 1)..<end])
+        row.cells[column].bytes.append(contentsOf: text.assumingMemoryBound(to: UInt8.self))
+        row.byteCount += end - index
+        index = end
     }
 
-    private mutating func finishCell() {
-        row.cells.append(cell)
-        cell = CSVRow.Cell()
-        state = .start
-    }
-
-    private mutating func finishRow() -> CSVRow {
-        finishCell()
-        defer { (row, rowBytes) = (CSVRow(line: line), 0) }
-        return row
+    private mutating func beginCell(_ index: Int) {
+        (column, state) = (index, .start)
+        guard index < row.cells.count else { return row.cells.append(CSVRow.Cell()) }
+        row.cells[index].bytes.removeAll(keepingCapacity: true)
+        row.cells[index].isQuoted = false
     }
 }

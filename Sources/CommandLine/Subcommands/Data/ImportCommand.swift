@@ -14,26 +14,24 @@ struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
             commandName: "import",
             abstract: "Store the entries of an export, or the rows of CSV or JSON.",
             discussion: """
-                Replaces the values of keys that exist, leaves other keys as they are, and
-                reports both. An entry that is stored twice is the same as one stored once.
+                Checks the input before its first write, and replaces no other value without
+                --replace. An interrupted import can be repeated with the same command.
 
                   martlet \(group)import staff.csv   # a table, into the empty prefix staff/
                   martlet \(group)import all.ndjson
                   martlet \(group)import users.ndjson.gz
-                  martlet \(group)import staff.csv --prefix staff/ --key-column id --types
+                  martlet \(group)import staff.csv --prefix staff/ --key-column id --replace
                   martlet \(group)import visits.tsv --prefix visits/ --row-numbers
                   \(copy)
 
                 An entry is {"key":"a","value":"1"}. Bytes that are not text are in
                 "key_base64" and "value_base64". With "expires_at":"2026-12-24T18:00:00Z" or
                 "ttl_seconds":60 it expires. Entries may be on lines or in a JSON array, and
-                the file may be UTF-8 or UTF-16, as it is or packed by gzip. A value
-                that is JSON may be in "value_json".
+                the file may be packed by gzip. A value that is JSON may be in "value_json".
 
-                A CSV or TSV file with the columns key and value has entries too. In other
+                A CSV or TSV file with only the columns key and value has entries too. In other
                 tables, and in JSON records, --key-column, --key-columns or --row-numbers
-                gives each row a key. For a file without options, the command chooses them.
-                Numbers keep all digits. Of rows with the same key, only the last remains.
+                gives each row a key. Without one, the command chooses. Numbers keep all digits.
                 """)
     }
 

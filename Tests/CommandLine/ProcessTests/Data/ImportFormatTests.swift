@@ -29,13 +29,14 @@ import Testing
             ].map { Data($0.utf8) }
             let packed = folder.appending(path: "f")
             try Data(Self.entries[0].utf8).write(to: packed)
-            try utf16.write(to: folder.appending(path: "g"))
-            // Two gzip files that were joined, and UTF-16 in one.
+            // Two gzip files that were joined.
             try Tool.shell(
-                "{ gzip -c f; printf '%s' '\(Self.entries[1])' | gzip; } > two; gzip g", in: folder)
-            let files = try ["two", "g.gz"].map { try Data(contentsOf: folder.appending(path: $0)) }
-            for input in texts + [utf16, Data([0xFF, 0xFE]) + utf16] + files {
-                let outcome = try `import`(input, url)
+                "{ gzip -c f; printf '%s' '\(Self.entries[1])' | gzip; } > two", in: folder)
+            let joined = try Data(contentsOf: folder.appending(path: "two"))
+            for input in texts + [joined, utf16] {
+                let outcome =
+                    try input == utf16
+                    ? `import`(input, url, "--encoding", "UTF-16LE") : `import`(input, url)
                 #expect(outcome.text == "2 entries imported\n", "\(outcome.messages)")
                 let found = try Program("raw", "export", "f/", "--url", url).run().text
                 #expect(found == lines + "\n")
@@ -46,18 +47,13 @@ import Testing
         }
     }
 
-    @Test(arguments: [
-        (Data("PK\u{3}\u{4}…".utf8), "zip", "unzip -p FILE"),
-        (Data([0xFD, 0x37, 0x7A, 0x58, 0x5A, 0]), "xz", "xz -dc FILE"),
-        (Data([0x28, 0xB5, 0x2F, 0xFD, 0]), "Zstandard (zst)", "zstd -dc FILE"),
-        (Data("BZh91AY".utf8), "bzip2 (bz2)", "bzip2 -dc FILE"),
-    ]) func otherPackingsAreNamed(_ input: Data, _ name: String, _ command: String) throws {
-        let outcome = try `import`(input, "http://127.0.0.1:1", "--json", "--timeout", "5s")
-        #expect(outcome.status == 65)
-        #expect(outcome.text.contains("the input is \(name), which import cannot read"))
+    @Test func otherPackingsAreRefused() throws {
+        let xz = Data([0xFD, 0x37, 0x7A, 0x58, 0x5A, 0])
+        let outcome = try `import`(xz, "http://127.0.0.1:1", "--json", "--timeout", "5s")
+        #expect(outcome.status == 65 && outcome.text.contains("unpack an archive first"))
         // With every option of the original command.
-        let again = "martlet raw import --json --url http://127.0.0.1:1 --timeout 5s"
-        #expect(outcome.text.contains("\"try\":\"\(command) | \(again)\""), "\(outcome.text)")
+        let again = "import --json --url http://127.0.0.1:1 --timeout 5s --encoding NAME FILE"
+        #expect(outcome.text.contains(again), "\(outcome.text)")
     }
 
     /// A page that says that there are more entries is not the whole scan.
@@ -72,21 +68,17 @@ import Testing
                     let outcome = try `import`(page, other)
                     #expect(outcome.status == 65 && outcome.output.isEmpty)
                     let messages = outcome.messages
-                    let start = "error[input_incomplete]: 1000 entries imported, then: "
+                    let start = "error[input_incomplete]: the input is incomplete"
                     #expect(messages.hasPrefix(start), "\(messages)")
                     // The command that is suggested fetches the rest.
                     let command = try #require(
-                        messages.firstMatch(
-                            of: /try: martlet (export .*) \| martlet (import .*)   #/))
+                        messages.firstMatch(of: /cat FILE; martlet (.*export .*); \} \| martlet/))
                     let words = command.1.replacing("SOURCE", with: url).split(separator: " ")
                     let rest = try Program(arguments: words.map(String.init)).run()
                     #expect(rest.status == 0 && rest.output.split(separator: 0x0A).count == 1_500)
-                    let target = command.2.split(separator: " ").map(String.init)
-                    let done = try Program(arguments: target).reading(rest.output).run()
-                    #expect(done.text == "1500 entries imported\n", "\(done.messages)")
-                    try #expect(Program("raw", "export", "--url", other).run().text == lines)
                     // Together they are complete, as are the pages of one scan.
                     try #expect(`import`(page + rest.output, other).status == 0)
+                    try #expect(Program("raw", "export", "--url", other).run().text == lines)
                     let pages = try Program("raw", "scan", "--json", "--url", url).run().output
                     try #expect(`import`(pages, other).text == "2500 entries imported\n")
                     // The same page again does not continue it.
@@ -106,7 +98,7 @@ import Testing
         try withNode { _, url, folder in
             let outcome = try `import`(Data(input.utf8), url)
             #expect(outcome.status == 65)
-            let start = "error[input_incomplete]: 1 entry imported, then: "
+            let start = "error[input_incomplete]: the input is cut off"
             #expect(outcome.messages.hasPrefix(start), "\(outcome.messages)")
             #expect(outcome.messages.contains(fact), "\(outcome.messages)")
             let file = folder.appending(path: "f")

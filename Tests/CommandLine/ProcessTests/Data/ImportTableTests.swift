@@ -12,12 +12,14 @@ import Testing
             try text.write(to: folder.appending(path: "unicode.txt"))
             let outcome = try runScript(
                 #"""
-                martlet raw import unicode.txt; martlet raw get a; echo
+                martlet raw import unicode.txt --encoding UTF-16; martlet raw get a; echo
                 printf 'Staff\r\nID;Name\r\n007;J\366rg\r\n' | gzip > staff.gz
-                martlet kv import staff.gz --key-column id --key-prefix staff/
+                martlet kv import staff.gz --key-column id --prefix staff/ \
+                    --encoding CP1252 --no-types
                 martlet kv get staff/007; echo
                 # The last of equal keys wins, also beyond the first piece of the input.
-                { echo key,value; seq -f 'k,%0300.0f' 1500; echo k,last; } | martlet raw import
+                { echo key,value; seq -f 'k,%0300.0f' 1500; echo k,last; } > equal
+                martlet raw import equal --keep-last
                 martlet raw get k
                 """#, url, in: folder)
             #expect(
@@ -30,14 +32,13 @@ import Testing
                     last
                     """)
             let codes = outcome.messages.matches(of: /warning\[(\w+)\]/).map { String($0.1) }
-            #expect(codes == ["title_skipped", "encoding_assumed", "key_repeated"])
+            #expect(codes == ["title_skipped"])
         }
     }
 
     @Test(arguments: [
-        ("id,name\n1,Ada\n", "this line has \"id\", \"name\"", "--key-column id FILE"),
-        ("PK\u{3}\u{4}[Content_Types].xml", "the input is a workbook", "save the sheet as"),
-        ("HTTP/1.1 200 OK\r\n\r\nkey,value\n", "header of an HTTP response", "sed "),
+        ("id,name\n1,Ada\n", "a pipe has no name", "--prefix rows/"),
+        ("PK\u{3}\u{4}\u{14}\0[Content_Types].xml", "line 1 is not text", "save a workbook as CSV"),
     ]) func otherInputIsNamed(_ input: String, _ fact: String, _ advice: String) throws {
         let outcome = try Program("raw", "import", "--url", "http://127.0.0.1:1")
             .reading(Data(input.utf8)).run()
@@ -57,11 +58,15 @@ import Testing
                 martlet raw import < bad || echo $?
                 martlet raw count
                 cat bad | martlet raw import || echo $?
+                # A pipe that exceeds the memory for its start is imported while it is read.
+                value() { head -c 30000 /dev/urandom | base64 -w 0; }
+                for n in $(seq 100); do echo "{\"key\":\"r$n\",\"value\":\"$(value)\"}"; done |
+                    gzip | head -c -4 | martlet raw import || echo $?
                 martlet raw import < good
                 """#, url, in: folder)
-            #expect(outcome.text == "65\n65\n0\n65\n9000 entries imported\n")
+            #expect(outcome.text == "65\n65\n0\n65\n65\n9000 entries imported\n")
             let errors = outcome.messages.split(separator: "\n").filter { $0.hasPrefix("error") }
-            #expect(errors.map { $0.contains("may be wrong") } == [false, false, true])
+            #expect(errors.map { $0.contains("may be wrong") } == [false, false, false, true])
         }
     }
 

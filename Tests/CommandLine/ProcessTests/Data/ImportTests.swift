@@ -83,7 +83,7 @@ import Testing
 
     @Test func aMistakeNamesItsLine() throws {
         try withNode { _, url, _ in
-            let start = "error[invalid_line]: 1 entry imported, then: line 2: "
+            let start = "error[invalid_line]: line 2: "
             for (line, fact) in [
                 (#"{"key":"a"}"#, "it has no \"value\" that is a text"),
                 (#"{"key":"a","value":"1","ttl":5}"#, "it has a member \"ttl\""),
@@ -94,12 +94,11 @@ import Testing
                 ("key,value", "it is not well-formed"),
             ] {
                 let text = "{\"key\":\"ok\",\"value\":\"1\"}\n\(line)\n"
-                // The entries before the mistake are written.
                 let outcome = try `import`(Data(text.utf8), url)
                 #expect(outcome.status == 65)
                 #expect(outcome.messages.hasPrefix(start + fact), "\(outcome.messages)")
             }
-            try #expect(Program("raw", "scan", "--url", url).run().text == "ok\t1\n")
+            try #expect(Program("raw", "scan", "--url", url).run().text.isEmpty)
         }
     }
 

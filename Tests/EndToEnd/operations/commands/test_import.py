@@ -1,7 +1,6 @@
 """`martlet kv import` turns CSV and JSON records into tables, and its advice can be pasted."""
 
 import csv
-import gzip
 import json
 import re
 
@@ -31,13 +30,10 @@ TYPED = [
     ),
     ("country", "text", ["NA", 'ü\n"'], ['"NA"', r'"ü\n\""']),
 ]
-AMBIGUOUS = {
+UNTYPED = {
     "zip": ["10115", "01067"],
     "phone": ["+4930123", "+4940123"],
     "colour": ["314659", "557e90"],
-    "comma": ["1,5", "2"],
-    "thousands": ["1.234", "999"],
-    "day": ["01/02/2026", "03/04/2026"],
     "leap": ["2024-02-29", "2026-02-29"],
     "zones": ["2026-01-02 03:04", "2026-01-02 03:04Z"],
     "mixed": ["1.0", "true"],
@@ -63,7 +59,7 @@ def save(path, columns, encoding="utf-8", **dialect):
 )
 def test_cells_get_their_types(form, node, shell, tmp_path):
     save(tmp_path / "f", {name: cells for name, _, cells, _ in TYPED}, **form)
-    done = shell(f"{IMPORT} f --key-column id --types")
+    done = shell(f"{IMPORT} f --key-column id --encoding {form.get('encoding', 'utf-8')}")
     assert ", ".join(f"{name}:{kind}" for name, kind, _, _ in TYPED) in done.text
     assert '"NA" in line 3 become null' in done.messages
     for row in (0, 1):
@@ -72,22 +68,19 @@ def test_cells_get_their_types(form, node, shell, tmp_path):
     assert shell(advice(done.text)).text.startswith(f"1\t{LONG}\t1.234\t")
 
 
-def test_ambiguous_columns_stay_text(node, shell, tmp_path):
-    columns = {"id": ["1", "2"]} | AMBIGUOUS
+def test_columns_without_a_type_stay_text(node, shell, tmp_path):
+    columns = {"id": ["1", "2"]} | UNTYPED
     save(tmp_path / "f", columns, delimiter=";")
-    done = shell(f"{IMPORT} f --key-column id --types --text-column ID --json")
+    done = shell(f"{IMPORT} f --key-column id --text-column ID --json")
     assert json.loads(done.text)["columns"] == [{"name": name, "type": "text"} for name in columns]
-    assert re.findall(r'"(\w+)" stays text', done.messages) == list(AMBIGUOUS)
+    assert re.findall(r'"(\w+)" stays text', done.messages) == list(UNTYPED)
     assert json.loads(stored(node, 1)) == {name: cells[0] for name, cells in columns.items()}
-    shell(advice(done.messages))
-    assert '"comma":1.5,"thousands":1234,' in stored(node, 1)
 
 
 def test_the_last_row_of_a_pipe_counts(node, shell, tmp_path):
-    rows = "".join(f"{number},10115,{'x' * 200}\n" for number in range(1500))
-    (tmp_path / "f").write_bytes(gzip.compress(f"id,zip,text\n{rows}1500,01067,x".encode()))
-    command = f"{IMPORT} --key-column id --types"
-    assert "line 1502" in shell(f"(zcat f; echo ,more) | {command}", 65).messages
+    rows = "".join(f"{number},10115,{'x' * 30_000}\n" for number in range(80))
+    (tmp_path / "f").write_text(f"id,zip,text\n{rows}80,01067,x")
+    command = f"{IMPORT} --key-column id"
     assert "set TMPDIR" in shell(f"cat f | TMPDIR=absent {command}", 74).messages
     assert node.send("GET", "/v1/kv/t/1").status == 404
     shell(f"mkdir copies && cat f | TMPDIR=copies {command} && rmdir copies")
@@ -95,11 +88,11 @@ def test_the_last_row_of_a_pipe_counts(node, shell, tmp_path):
 
 
 @pytest.mark.parametrize("title", ["", "[Report]\n", '{"saved":"today"}\n'])
-def test_cells_stay_text_without_the_option(title, node, shell, tmp_path):
+def test_cells_stay_text_on_request(title, node, shell, tmp_path):
     (tmp_path / "f").write_text(f"{title}[n],id\n9.4,1\n")
-    done = shell("martlet kv import f --key-prefix t/ --key-column id")
+    done = shell(f"{IMPORT} f --key-column id --no-types")
     assert (done.text, stored(node, 1)) == ("1 entry imported\n", '{"[n]":"9.4","id":"1"}')
-    shell(advice(done.messages))
+    shell(f"{IMPORT} f --key-column id --replace")
     assert stored(node, 1) == '{"[n]":9.4,"id":1}'
 
 
@@ -123,7 +116,6 @@ def test_json_keeps_every_digit(text, options, node, shell, tmp_path):
 @pytest.mark.parametrize(
     ("text", "options"),
     [
-        ('[{"name":"Ada","id":1}]', ""),
         ('{"name":"Ada","ID":1}', "--key-column id"),
         ('{"data":[{"id":1}]}', "--key-column id"),
         ('{"data":[{"id":1}]}', "--key-column id --records rows"),
@@ -138,19 +130,20 @@ def test_the_advice_imports_the_file(text, options, node, shell, tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("line", "status", "message"),
+    ("line", "message"),
     [
-        ('{"id":"1"}', 0, "line 2 replaces an earlier row"),
-        ('{"id":null}', 65, 'line 2: its "id" is empty'),
-        ('{"n":2}', 65, 'line 2: it has no member "id"'),
-        ('{"id":2,"n":NaN}', 65, "line 2: it is not well-formed"),
-        ("[2]", 65, "line 2: it is not a JSON object"),
-        ('{"id":2', 65, "line 2 has no end"),
+        ('{"id":"1"}', 'line 2 has the key "t/1" of an earlier row'),
+        ('{"id":null}', 'line 2: its "id" is empty'),
+        ('{"n":2}', 'line 2: it has no member "id"'),
+        ('{"id":2,"n":NaN}', "line 2: it is not well-formed"),
+        ("[2]", "line 2: it is not a JSON object"),
+        ('{"id":2', "line 2 has no end"),
     ],
 )
-def test_a_message_names_the_record(line, status, message, shell, tmp_path):
+def test_a_message_names_the_record(line, message, node, shell, tmp_path):
     (tmp_path / "f").write_text(f"{RECORD}\n{line}")
-    assert message in shell(f"{IMPORT} f --key-column id", status).messages
+    assert message in shell(f"{IMPORT} f --key-column id", 65).messages
+    assert node.get("/v1/count")["count"] == 0
 
 
 def test_json_after_a_comment_is_not_taken_for_a_table(shell, tmp_path):

@@ -16,15 +16,13 @@ TABLES = {
     "no unique column": (PRICES, ""),
     "repeated key": (PRICES, "--key-column symbol"),
     "misspelt repeated key": (PRICES, "--key-column simbol"),
-    "two key options": (PRICES, "--key-column symbol --key-column day"),
     "repeated id": ("id,note\n1,row1\n1,row2\n", ""),
     "ids that zeros make equal": ("id,note\n1,row1\n10,row2\n0000000001,row3\n", ""),
     "late repeated id": (MANY + "10\trow99\tx\n", ""),
     "empty key": ("id,note\n1,row1\n,row2\n", "--key-column id"),
     "no header": ("1.5,row1\n1.5,row2\n", ""),
-    "no header and no number": ("ada,row1\nbob,row2\n", ""),
     "unexpectedly no header": ("1,5;row1\n2,5;row2\n", "--row-numbers"),
-    "one column": ("row1\nrow2\n", ""),
+    "one column": ("name\nrow1\nrow2\n", ""),
     "index of pandas": (",n,note\n0,1,row1\n1,1,row2\n", ""),
     "row names of R": ('"n","m"\n"row1",1,2\n"row2",1,2\n', ""),
     "row names and a key": ("id\tm\nrow1\t1\t2\nrow2\t2\t2\n", "--key-column id"),
@@ -94,11 +92,10 @@ def test_each_advised_command_that_succeeds_stores_each_row_once(name, node, pro
 @pytest.mark.parametrize(
     ("text", "options", "keys"),
     [
-        ("a\nx\nx\n", "--row-numbers", ["0000000001", "0000000002"]),
+        ("a\nx\nx\n", "--row-numbers --header", ["0000000001", "0000000002"]),
         ("n\n100\n9\n09\n10\n", "--key-column n --pad-keys 3", ["009", "010", "09", "100"]),
         ("a,b\nx/y,z\nx,y/z\nx,\n", "--key-columns a,b", ["x%2Fy/z", "x/", "x/y%2Fz"]),
         ('{"a":{"b":7},"c":"x"}', "--key-columns c,a.b --pad-keys 2", ["x/07"]),
-        ("a,b\nx,y\n", "--key-column a --key-column b", ["y"]),
         ("x:1\ny:2\n", "--columns key,value --separator :", ["x", "y"]),
         ("x,1\ny,2\n", "--no-header --key-column column_2", ["1", "2"]),
         (
@@ -107,7 +104,7 @@ def test_each_advised_command_that_succeeds_stores_each_row_once(name, node, pro
             ["1", "5f", "7"],
         ),
         ('{"_id":{"$oid":"5f"}}{"_id":1}', "--key-column '_id.$oid'", ["1", "5f"]),
-        # Version 0.2.0 has accepted these titles.
+        # A title may resemble JSON.
         ("{draft\nid,n\nx,1\n", "--key-column id", ["x"]),
         ('{"a":1}\n{"b":2}\nid,n\nx,1\n', "--key-column id", ["x"]),
     ],
@@ -120,15 +117,18 @@ def test_the_options_make_these_keys(text, options, keys, node, shell, tmp_path)
 
 def test_the_advised_keys_sort_as_numbers(node, shell, tmp_path):
     (tmp_path / "f").write_text("id\n10\n9\n")
-    shell(advised(shell(f"{IMPORT} f", 65))[0])
-    assert list(stored(node).values()) == ['{"id":"9"}', '{"id":"10"}']
-    assert "try: --pad-keys" in shell(f"{IMPORT} f --key-column id").messages
+    shell(advised(shell(f"{IMPORT} f --pad-keys 3", 65))[0])
+    assert list(stored(node).values()) == ['{"id":9}', '{"id":10}']
+
+
+def test_a_second_key_column_is_refused(shell):
+    assert "--key-columns" in shell(f"{IMPORT} f --key-column a --key-column b", 64).messages
 
 
 @pytest.mark.parametrize("text", ["id,n\n,1\na,1\na,2\n,3", '{}{"id":1}{"id":"1"}{"id":null}'])
 def test_the_report_accounts_for_every_row(text, shell, tmp_path):
     (tmp_path / "f").write_text(text)
-    command = f"{IMPORT} f --key-column id --skip-keyless"
+    command = f"{IMPORT} f --key-column id --skip-keyless --keep-last"
     assert shell(command).text.startswith("2 entries imported; 1 key stored; 2 had no key\n")
     report = json.loads(shell(f"{command} --json").text)
     assert (report["imported"], report["keys"], report["skipped"]) == (2, 1, 2)
@@ -147,14 +147,14 @@ def test_numbered_rows_do_not_replace_those_of_another_file(martlet, shell, tmp_
 
 
 def test_a_numbered_row_that_appears_after_the_check_is_kept(node, shell, tmp_path):
-    def write_before_the_second_batch(request):
-        if request.path == "/v1/batch" and len(proxy.writes) == 2:
+    def write_before_the_batch(request):
+        if request.path == "/v1/batch" and len(proxy.writes) == 1:
             node.succeed("PUT", "/v1/kv/t/0000000001", b"other")
         return request.command == "POST"
 
     (tmp_path / "f").write_text("name\na\n")
     with Proxy(node) as proxy:
-        proxy.is_write = write_before_the_second_batch
+        proxy.is_write = write_before_the_batch
         proxy.steps = [problem(413, "too_large")]
         refusal = shell(f"{IMPORT} f --row-numbers --url {proxy.url}", 65)
         proxy.shutdown()

@@ -25,15 +25,15 @@ def advice(run):
 @pytest.mark.parametrize(
     ("name", "text", "options", "key", "value"),
     [
-        ("a.csv", "id,n\n7,1.50\n", "a/ --key-column id --types", "a/7", '{"id":7,"n":1.50}'),
-        ("a.1.tsv.gz", "n\n1\n", "a.1/ --row-numbers --types", f"a.1/{FIRST}", '{"n":1}'),
-        ("a", "id\n1\n1\n", "a/ --row-numbers --types", f"a/{FIRST}", '{"id":1}'),
+        ("a.csv", "id,n\n7,1.50\n", "a/ --key-column id", "a/7", '{"id":7,"n":1.50}'),
+        ("a.1.tsv.gz", "n\n1\n", "a.1/ --row-numbers", f"a.1/{FIRST}", '{"n":1}'),
+        ("a", "id\n1\n1\n", "a/ --row-numbers", f"a/{FIRST}", '{"id":1}'),
         ("a", PADDED, "a/ --row-numbers", f"a/{FIRST}", '{"id":1}'),
-        ("a", "id\n10\n1\n", "a/ --key-column id --pad-keys 10 --types", f"a/{FIRST}", '{"id":1}'),
+        ("a", "id\n10\n1\n", "a/ --key-column id --pad-keys 10", f"a/{FIRST}", '{"id":1}'),
         (
             "a",
             "1,2\n3,4\n",
-            "a/ --row-numbers --no-header --types",
+            "a/ --row-numbers --no-header",
             f"a/{FIRST}",
             '{"column_1":1,"column_2":2}',
         ),
@@ -52,8 +52,8 @@ def test_a_table_needs_no_options(name, text, options, key, value, node, shell, 
 @pytest.mark.parametrize(("last", "option"), [(3000, "--key-column id"), (1000, "--row-numbers")])
 def test_the_last_row_decides_on_the_key(last, option, shell, tmp_path):
     (tmp_path / "f").write_text(f"{MANY}{last},x\n")
-    report = json.loads(shell("martlet kv import f --types --json").text)
-    assert report["chosen_options"] == f"--prefix f/ {option} --types"
+    report = json.loads(shell("martlet kv import f --json").text)
+    assert report["chosen_options"] == f"--prefix f/ {option}"
     assert (report["prefix"], report["keys"]) == ("f/", 2001)
 
 
@@ -84,7 +84,7 @@ def orders(*ids):
 def test_the_advised_update_keeps_the_form_of_the_keys(old, options, new, node, shell, tmp_path):
     (tmp_path / "f").write_text(orders(*old))
     shell(f"martlet kv import f {options}")
-    (tmp_path / "f").write_text(orders(*new))
+    (tmp_path / "f").write_text(orders(*new).replace(",5", ",6"))
     command = advice(shell("martlet kv import f", 65))
     shell(command.replace("--prefix f-2/", re.search(r"or (--prefix .*), to update", command)[1]))
     assert sorted(json.loads(row)["id"] for row in stored(node).values()) == new
@@ -94,15 +94,17 @@ def test_no_update_is_advised_if_the_keys_have_to_change(shell, tmp_path):
     (tmp_path / "f").write_text(orders(7, 8))
     shell("martlet kv import f && echo 8,6 >> f")
     assert "delete it first" in advice(shell("martlet kv import f", 65))
-    assert "the prefix has keys" in advice(shell("martlet kv import f --prefix f/", 65))
+    assert "delete it first" in advice(shell("martlet kv import f --prefix f/", 65))
+    refusal = shell("martlet kv import f --prefix f/ --key-column id", 65)
+    assert "the prefix has keys" in advice(refusal)
 
 
 @pytest.mark.parametrize(
     ("text", "count", "first"),
     [
         ("id,a,b\n1,x,y\n2,key,value\n3,z,y\n", 3, '{"id":1,"a":"x","b":"y"}'),
-        ("title,Prices\ndate,today\nkey,value\na,1\n", 1, "1"),
-        ("product,36,38,40,42\nhat,1,0,7,2\n", 1, '{"product":"hat","36":1,"38":0,"40":7,"42":2}'),
+        ("title:,Prices\ndate:,today\nkey,value\na,1\n", 1, "1"),
+        ("place,2025,2026\nRome,1,0\n", 1, '{"place":"Rome","2025":1,"2026":0}'),
     ],
 )
 def test_the_header_is_found(text, count, first, node, shell, tmp_path):
@@ -112,34 +114,26 @@ def test_the_header_is_found(text, count, first, node, shell, tmp_path):
     assert (len(rows), rows[0]) == (count, first)
 
 
-def test_a_header_that_is_taken_for_a_row_can_be_corrected(node, shell, tmp_path):
-    (tmp_path / "f").write_text("product,36,38\nhat,1,0\n")
-    shell(advice(shell("martlet kv import f")))
-    assert stored(node) == {f"f/{FIRST}": '{"product":"hat","36":1,"38":0}'}
-
-
 def test_the_user_decides_on_a_header_that_lacks_a_cell(node, shell, tmp_path):
     (tmp_path / "f").write_text("mpg,gears\nFiat,32.4,4\nVolvo,21.4,4\n")
-    refusal = shell("martlet kv import f --types", 65)
+    refusal = shell("martlet kv import f", 65)
     assert "the header has 2 cells" in refusal.messages
     shell(advice(refusal))
     assert stored(node)[f"f/{FIRST}"] == '{"column_1":"Fiat","mpg":32.4,"gears":4}'
 
 
 @pytest.mark.parametrize(
-    ("text", "options", "status"),
+    ("text", "options"),
     [
-        ('"x"\n"a",1\n"b",2\n', "", 65),
-        ('"x"\n"a",1\n"b",2\n', "--prefix f/ --key-column x", 65),
-        ('"x"\n"a",1\n"b",2\n', "--prefix f/ --row-numbers", 0),
-        ("x\na\tc\nb\td\n", "", 0),
-        ("x\na\tc\nb\td\n", "--prefix f/", 65),
+        ('"x"\n"a",1\n"b",2\n', ""),
+        ('"x"\n"a",1\n"b",2\n', "--prefix f/ --key-column x"),
+        ('"x"\n"a",1\n"b",2\n', "--prefix f/ --row-numbers"),
+        ("x\na\tc\nb\td\n", ""),
     ],
 )
-def test_row_names_beside_a_single_column(text, options, status, node, shell, tmp_path):
+def test_row_names_beside_a_single_column(text, options, node, shell, tmp_path):
     (tmp_path / "f").write_text(text)
-    messages = shell(f"martlet kv import f {options}", status).messages
-    assert "--no-header" not in shell(re.search("try: (.*)", messages)[1]).messages
+    shell(advice(shell(f"martlet kv import f {options}", 65)))
     rows = [json.loads(row) for row in stored(node).values()]
     assert [(row.pop("column_1"), *row) for row in rows] == [("a", "x"), ("b", "x")]
 
@@ -161,11 +155,39 @@ def test_the_advice_for_pipes_keeps_two_tables_apart(node, shell):
     assert list(stored(node)) == ["rows-2/1", "rows/1"]
 
 
-@pytest.mark.parametrize("text", ["key,note,value\na,x,1\n", '[{"key":"a","value":"1"}]'])
+@pytest.mark.parametrize("text", ["Value,key\n1,a\n", '[{"key":"a","value":"1"}]'])
 def test_entries_keep_their_keys(text, node, shell, tmp_path):
     (tmp_path / "f").write_text(text)
     assert shell("martlet kv import f").text == "1 entry imported\n"
     assert stored(node) == {"a": "1"}
+
+
+def test_further_columns_make_a_table(node, shell, tmp_path):
+    (tmp_path / "f").write_text("service,key,value\nshop,colour,red\nblog,colour,green\n")
+    assert "would lose" in shell("martlet kv import f --prefix t/", 65).messages
+    shell("martlet kv put colour blue && martlet kv import f")
+    assert stored(node) == {
+        "colour": "blue",
+        f"f/{FIRST}": '{"service":"shop","key":"colour","value":"red"}',
+        "f/0000000002": '{"service":"blog","key":"colour","value":"green"}',
+    }
+
+
+@pytest.mark.parametrize("options", ["", "--prefix f/"])
+def test_the_same_command_completes_an_interrupted_import(options, node, shell, tmp_path):
+    (tmp_path / "f").write_text(orders(8, 9, 10))
+    shell(f"martlet kv import f {options}")
+    complete = stored(node)
+    shell(f"martlet kv delete f/0000000010 && martlet kv import f {options}")
+    assert stored(node) == complete
+
+
+def test_another_file_of_the_same_name_is_not_mixed_in(node, shell, tmp_path):
+    (tmp_path / "f").write_text(orders(1, 2))
+    shell("martlet kv import f")
+    (tmp_path / "f").write_text(orders(2, 3))
+    assert "prefix_not_empty" in shell("martlet kv import f", 65).messages
+    assert list(stored(node)) == ["f/1", "f/2"]
 
 
 @pytest.mark.parametrize(
@@ -187,33 +209,12 @@ def test_other_files_are_refused_whole(text, node, shell, tmp_path):
     assert stored(node) == {}
 
 
-@pytest.mark.parametrize(
-    "command",
-    [
-        "martlet kv import f --key-column id",
-        "gzip f && martlet kv import --key-column id < f.gz",
-        "sed 4,2000d f | martlet kv import --key-column id",
-    ],
-)
-@pytest.mark.parametrize("end", [b"1,Fran\x8dois\n", b"1,\xc3\xbc\n2,\xfc\n"])
-def test_a_wrong_encoding_is_refused_before_the_first_write(command, end, node, shell, tmp_path):
-    (tmp_path / "f").write_bytes(MANY.encode() + end)
-    assert "encoding" in shell(command, 65).messages
-    assert stored(node) == {}
-
-
 def test_a_character_may_span_two_pieces_of_a_file(node, shell, tmp_path):
-    """A file that was not UTF-8 would be refused before its first row."""
-    lines = (f'{{"key":"{key}","value":"{"🐦" * 200_000}"}}\n' for key in "abc")
-    (tmp_path / "f").write_text(" " + "".join(lines) + "{", "utf-8")
-    assert "3 entries imported, then" in shell("martlet kv import f", 65).messages
-
-
-@pytest.mark.parametrize(("word", "encoding"), [("François", "mac_roman"), ("Привет", "cp1251")])
-def test_the_advised_encoding_fits_the_script(word, encoding, node, shell, tmp_path):
-    (tmp_path / "f").write_text(f"id,word\n1,{word}\n", encoding)
-    shell(advice(shell("martlet kv import f", 65)))
-    assert [json.loads(row)["word"] for row in stored(node).values()] == [word]
+    value = "🐦" * 200_000
+    lines = (f'{{"key":"{key}","value":"{value}"}}\n' for key in "abc")
+    (tmp_path / "f").write_text(" " + "".join(lines), "utf-8")
+    shell("martlet kv import f")
+    assert stored(node) == dict.fromkeys("abc", value)
 
 
 def test_a_failed_request_is_no_reason_to_delete_a_table(shell, node, tmp_path):
@@ -222,6 +223,6 @@ def test_a_failed_request_is_no_reason_to_delete_a_table(shell, node, tmp_path):
     with Proxy(node) as proxy:
         proxy.is_write = lambda request: "reverse=true" in request.path
         proxy.steps = [problem(502, "gateway")]
-        text = advice(shell(f"martlet kv import f --url {proxy.url}", 65))
+        text = shell(f"martlet kv import f --url {proxy.url}", 69).messages
         proxy.shutdown()
-    assert "is unknown (not_martlet)" in text and "delete" not in text
+    assert "not_martlet" in text and "delete" not in text

@@ -41,33 +41,26 @@ def test_a_batch_whose_response_is_lost_finds_its_own_rows(proxy, node, shell):
     proxy.steps = ["lose"]
     done = shell("martlet kv import f.csv --json")
     assert (json.loads(done.text)["imported"], count(node)) == (ROWS, ROWS)
-    assert proxy.paths == [TXN, BATCH, BATCH, BATCH, TXN, TXN]
+    assert proxy.paths == [TXN, BATCH, BATCH, TXN, TXN]
 
 
 def test_no_transaction_follows_a_refusal(proxy, node, shell):
     proxy.steps = [problem(413, "too_large")]
     shell("martlet kv import f.csv")
     assert count(node) == ROWS
-    assert proxy.paths == [TXN] + [BATCH] * 6
+    assert proxy.paths == [TXN] + [BATCH] * 3
 
 
 def test_the_advice_takes_back_the_transactions_before_a_replacement(proxy, node, shell):
     node.succeed("PUT", f"/v1/kv/f/r{ROWS - 1}", b"old")
-    done = shell("martlet kv import f.csv --prefix f/ --key-column id --json")
-    assert json.loads(done.text)["replaced"] == 1
+    done = shell("martlet kv import f.csv --prefix f/ --key-column id --replace")
+    assert "1 value replaced" in done.text
     assert proxy.paths == [BATCH, BATCH, TXN, TXN, BATCH, BATCH]
-    shell(re.search(r"try: (martlet kv undo .*?) --dry-run", done.messages)[1])
+    shell(re.search(r"undo: (martlet kv undo .*?) --dry-run", done.text)[1])
     assert (count(node), shell(f"martlet kv get f/r{ROWS - 1}").text) == (1, "old")
 
 
-@pytest.mark.parametrize("last", [{"key": "f/1000"}, {"key": "f/short", "ttl_seconds": 600}])
-def test_repeated_keys_and_expiries_go_into_a_batch(last, proxy, node, shell, tmp_path):
-    node.succeed("PUT", "/v1/kv/f/old", b"old")
-    entries = [{"key": f"f/{n}", "value": "early"} for n in range(1001)]
-    entries.append(last | {"value": "late"})
-    (tmp_path / "entries").write_text("\n".join(map(json.dumps, entries)))
-    shell("martlet kv import entries")
-    stored = node.send("GET", f"/v1/kv/{last['key']}")
-    assert stored.body == b"late"
-    assert ("Martlet-Expires-At" in stored.headers) == ("ttl_seconds" in last)
-    assert TXN not in proxy.paths
+def test_expiries_go_into_a_batch(proxy, node, shell):
+    shell("""echo '{"key":"f/short","value":"1","ttl_seconds":600}' | martlet kv import""")
+    assert "Martlet-Expires-At" in node.send("GET", "/v1/kv/f/short").headers
+    assert proxy.paths == [BATCH]

@@ -8,16 +8,33 @@ struct NumberedRows {
     private let stored: StoredKeys
 
     /// The number of rows in one request. A gap of this size ends a table.
-    static let batchRows = 1_000
+    private static let batchRows = 1_000
 
     init(_ advice: ImportAdvice, in stored: StoredKeys) {
         self.advice = advice
         self.stored = stored
     }
 
+    /// Fails if the table continues, because it would have the rows of two files.
+    func refuseSurplus(after lastRow: Int) async throws(CommandFailure) {
+        let next = key(ofRow: lastRow + 1)
+        let exists = try await stored.repeating { () async throws(CommandFailure) in
+            try await stored.hasKeys(next, through: next) == true
+        }
+        guard exists else { return }
+        let fact =
+            "the table continues with rows of an earlier import after row \(lastRow); give --prune"
+        let command = advice.command(because: "deletes them; or another --prefix") {
+            $0.prune = true
+        }
+        throw CommandFailure(Diagnosis(.error, "rows_remain", fact, advice: command), .dataWrong)
+    }
+
     /// Finds the rows that continue the table. It asks for the next numbers instead of scanning,
     /// because other keys with the prefix may consist of digits too.
-    func surplus(after lastRow: Int) async throws(CommandFailure) -> (count: Int, lastRow: Int) {
+    private func surplus(after lastRow: Int) async throws(CommandFailure) -> (
+        count: Int, lastRow: Int
+    ) {
         var found = (count: 0, lastRow: lastRow)
         while true {
             let numbers = Array((found.lastRow + 1)...(found.lastRow + Self.batchRows))

@@ -6,6 +6,8 @@ internal import Settings
 internal import Terminal
 
 struct ImportedColumns {
+    /// The columns of a table, whose conversion has found them already.
+    var converted: [FoundColumn]?
     private var earlier = ColumnListing(keyLimit: .max)
     private var step = ColumnListing(keyLimit: .max)
 
@@ -23,6 +25,7 @@ struct ImportedColumns {
     }
 
     var columns: [FoundColumn] {
+        if let converted { return converted }
         var all = earlier
         all.merge(step.result)
         return all.result.columns

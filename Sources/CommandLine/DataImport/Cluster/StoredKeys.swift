@@ -44,7 +44,20 @@ struct StoredKeys {
 
     /// Whether a key has this prefix; nil if one page, which passed only deleted keys, cannot tell.
     func hasKeys(_ prefix: String) async throws(CommandFailure) -> Bool? {
-        let page = try await get("scan", prefix, ["keys_only=true", "limit=1"])
+        try await hasKeys(prefix, query: [])
+    }
+
+    /// The same for a range.
+    func hasKeys(_ least: Bytes, through greatest: Bytes) async throws(CommandFailure) -> Bool? {
+        func text(_ key: Bytes) -> String {
+            String(decoding: PercentCoding.encode(key), as: UTF8.self)
+        }
+        return try await hasKeys(
+            "", query: ["start=\(text(least))", "end=\(text(greatest + [0]))"])
+    }
+
+    private func hasKeys(_ prefix: String, query: [String]) async throws(CommandFailure) -> Bool? {
+        let page = try await get("scan", prefix, query + ["keys_only=true", "limit=1"])
         return !page.objects("entries").isEmpty ? true : page["next_cursor"] == nil ? false : nil
     }
 
@@ -126,18 +139,30 @@ struct StoredKeys {
         json.endObject()
         let body = json.bytes
         let results = try await post(["encoding=base64"], changes: changes) { body }
-        guard results.count == keys.count else {
-            throw CommandFailure(
-                .unreachable, "not_martlet", "\(server.origin) answered, but it is not Martlet",
-                advice: "curl -v \(server.origin)/")
-        }
+        guard results.count == keys.count else { throw foreignAnswer }
         return results
+    }
+
+    /// The cluster's current version, which any token may read.
+    func version() async throws(CommandFailure) -> UInt64 {
+        let answer = try await get(Bytes("/v1/version".utf8))
+        guard let version = answer.text("version").flatMap({ UInt64($0) }) else {
+            throw foreignAnswer
+        }
+        return version
+    }
+
+    private var foreignAnswer: CommandFailure {
+        CommandFailure(
+            .unreachable, "not_martlet", "\(server.origin) answered, but it is not Martlet",
+            advice: "curl -v \(server.origin)/")
     }
 
     /// Writes the entries in one transaction, if none of their keys exists.
     /// - Returns: false if nothing was written. A batch then tells which entry is refused, and why.
-    func insert(_ entries: [ImportEntry]) async throws(CommandFailure) -> Bool {
-        var json = JSONWriter()
+    func insert(_ batch: ImportBatch) async throws(CommandFailure) -> Bool {
+        let entries = batch.entries
+        var json = JSONWriter(reservingCapacity: 2 * batch.bytes)
         json.beginObject()
         json.name("compare")
         json.beginArray()
@@ -155,7 +180,11 @@ struct StoredKeys {
         json.endObject()
         let body = json.bytes
         do throws(CommandFailure) {
-            return try await post("txn", [], changes: .unnamed) { body }.flag("succeeded") == true
+            // The result of each put says nothing new, and is not worth an `AnswerObject`.
+            let members = JSONText.members(
+                of: try await post("txn", [], changes: .unnamed) { body })
+            let succeeded = members?.first { $0.name.elementsEqual("succeeded".utf8) }
+            return succeeded?.value.bytes == JSONText(true).bytes
         } catch  where !error.isWorthRepeating {
             return false
         }
@@ -166,12 +195,13 @@ struct StoredKeys {
     func post(
         _ query: [String] = [], changes: NodeClient.Change, body: () -> Bytes
     ) async throws(CommandFailure) -> [AnswerObject] {
-        try await post("batch", query, changes: changes, body: body).objects("results")
+        let answer = try await post("batch", query, changes: changes, body: body)
+        return try AnswerObject(answer, of: server.origin).objects("results")
     }
 
     private func post(
         _ route: String, _ query: [String], changes: NodeClient.Change, body: () -> Bytes
-    ) async throws(CommandFailure) -> AnswerObject {
+    ) async throws(CommandFailure) -> Bytes {
         try await answer(changes: changes) { () async throws(CommandFailure) in
             try await server.exchange(
                 "POST", server.target(route, query),
@@ -205,17 +235,22 @@ struct StoredKeys {
         _ route: String, _ prefix: String, _ query: [String] = []
     ) async throws(CommandFailure) -> AnswerObject {
         let range = prefix.isEmpty ? "" : "prefix=\(percentEncoded(prefix))"
-        return try await answer(changes: .nothing) { () async throws(CommandFailure) in
-            try await server.exchange("GET", server.target(route, [range] + query))
+        return try await get(server.target(route, [range] + query))
+    }
+
+    private func get(_ target: Bytes) async throws(CommandFailure) -> AnswerObject {
+        let body = try await answer(changes: .nothing) { () async throws(CommandFailure) in
+            try await server.exchange("GET", target)
         }
+        return try AnswerObject(body, of: server.origin)
     }
 
     private func answer(
         changes: NodeClient.Change, _ request: () async throws(CommandFailure) -> ClientResponse
-    ) async throws(CommandFailure) -> AnswerObject {
+    ) async throws(CommandFailure) -> Bytes {
         let patience = isOptional ? server.timeout : nil
         let response = try await server.admitted(within: patience, request)
-        return try AnswerObject(server.success(response, changes: changes).body, of: server.origin)
+        return try server.success(response, changes: changes).body
     }
 }
 

@@ -2,19 +2,11 @@
 internal import Base
 internal import CommandSupport
 internal import HTTPCore
-internal import Transactions
 
 final class ImportToken {
     private let server: NodeClient
     /// The response of `/v1/token`, once `readablePrefixes` has received it.
     private var terms: AnswerObject?
-    /// What the report has read so far.
-    private var spent = (keys: 0, bytes: 0)
-
-    /// The part of one second's rate that a report may use, so that it never delays the writes.
-    private static let reportShare = 0.5
-    /// The bytes of JSON around a key and its value, in a request and its response together.
-    private static let bytesPerRead = 200
 
     init(at server: NodeClient) { self.server = server }
 
@@ -38,22 +30,6 @@ final class ImportToken {
         guard let terms else { return LimitWaits.hasWaited }
         return ["requests_per_second", "bytes_per_second", "work_per_second"].contains {
             terms.number($0) != nil
-        }
-    }
-
-    /// Counts reads that the import can do without. Returns false if the rates leave no room.
-    /// - Parameter bytes: the expected size of the keys and values, which base64 enlarges.
-    func reserveReads(_ keys: Int, bytes: Int = 0) -> Bool {
-        // Only a refusal shows that clients without a token have a limit.
-        guard let terms else { return !LimitWaits.hasWaited }
-        spent.keys += keys
-        spent.bytes += 2 * bytes + keys * Self.bytesPerRead
-        let costs = [
-            "requests_per_second": spent.keys, "bytes_per_second": spent.bytes,
-            "work_per_second": spent.keys * Limits.workPerRequest,
-        ]
-        return costs.allSatisfy { name, cost in
-            Double(cost) <= Double(terms.number(name) ?? .max) * Self.reportShare
         }
     }
 }

@@ -27,22 +27,23 @@ struct StoredTable {
 
     /// Returns the chosen options with the keys of the stored rows; nil if those keys have another
     /// origin, or would not be unique in the source.
-    func options(
-        toUpdateFrom source: ImportInput.Source, chosen: ImportOptions
-    ) async throws(CommandFailure) -> ImportOptions? {
+    func options(toUpdate advice: ImportAdvice, chosen: ImportOptions) async throws(CommandFailure)
+        -> ImportOptions?
+    {
         guard let first = rows.first?.key else { return nil }
         var options = chosen
         for digits in [nil, min(first.count, ImportOptions.digitsMax)] where !chosen.rowNumbers {
             options.padKeys = digits
             guard hasKeys(from: chosen.keyNames, digits: digits) else { continue }
             if digits == chosen.padKeys { return options }
-            return try ImportEntries.trial(of: source, options) == nil ? nil : options
+            return advice.trial(options) == nil ? nil : options
         }
         let numbers = RowKeys(columns: [])
         guard first == numbers.key(ofRow: 1),
             try await rows.last?.key == numbers.key(ofRow: stored.count(prefix))
         else { return nil }
         options.useKey([])
+        options.prune = advice.options.prune
         return options
     }
 
