@@ -24,7 +24,7 @@ import Testing
                 martlet kv import old > /dev/null
                 mkfifo pipe; martlet kv export > pipe & exec 3< pipe
                 read -r first <&3
-                martlet kv import new > /dev/null
+                martlet kv import new --replace > /dev/null
                 martlet kv delete k4000 > /dev/null
                 { echo "$first"; cat <&3; } | grep -c '"old"'
                 wait $!
@@ -82,7 +82,7 @@ import Testing
         try withFolder { folder in
             let node = try FaultyNode(in: folder)
             defer { node.program.kill() }
-            let load = Program("kv", "import", "--url", node.url)
+            let load = Program("kv", "import", "--replace", "--url", node.url)
             try #expect(load.reading(lines("old")).run().status == 0)
             try node.set("gateway.admit", "2*off->return(no_leader)")
             let half = try Program("kv", "export", "--url", node.url).run()
