@@ -41,7 +41,8 @@ def test_each_source_of_keys(node, token, programs):
     assert token("list").text.endswith(f"\tnever\tiss={issuer.url} aud=notes\n")
     assert token("show admin").text.endswith("\tnever\n")
     assert token("show --token-file jwt").text.endswith(f"\tiss={issuer.url} sub=u\n")
-    for line in ("rotate users", f"update admin {terms(issuer.url)} --jwks set"):
+    token("create app --read kv:")
+    for line in ("rotate users", f"update app {terms(issuer.url)} --jwks set"):
         refused = token(line, status=65)
         assert refused.text == "" and "jwt" in refused.messages.lower()
 
