@@ -70,7 +70,7 @@ def stored(node, prefix="t/"):
 
 
 def advised(run):
-    return re.findall(r"try: (.*martlet (?:kv )?import .*)", run.messages)
+    return re.findall(r"try: (.*martlet (?:kv|raw) import .*)", run.messages)
 
 
 @pytest.mark.parametrize("name", TABLES)
