@@ -48,8 +48,8 @@ struct ImportEntries {
         let kind = ImportStart(start)
         guard !kind.isBlank, !options.namesAsKeys, options.records == nil else { return false }
         guard kind.isBracketed, !options.isForTable else { return true }
-        return (options.keys == nil || !ImportRecords.areFirst(in: start, options))
-            && CSVReader.header(start, layout: options.layout) != nil
+        let isJSON = options.keys == nil ? kind.isJSON : ImportRecords.areFirst(in: start, options)
+        return !isJSON && CSVReader.header(start, layout: options.layout) != nil
     }
 
     /// Reads a whole table to find its sums and notes. An entry may be called `total`, so entries
