@@ -78,7 +78,7 @@ package struct ImportOptions: ParsableArguments {
     @Flag(help: "Take the cells that a row lacks at its end as empty.") var shortRows = false
     @Flag(help: "Store the spaces around the cells of a table.") var keepSpaces = false
 
-    @Flag(help: "Store the numbers, Booleans and times of a table with their types. [default]")
+    @Flag(help: "Give numbers, Booleans and times their types even if stored rows have text.")
     var types = false
 
     @Flag(help: "Store all cells of a table as text.") var noTypes = false

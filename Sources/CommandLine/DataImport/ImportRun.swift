@@ -148,6 +148,12 @@ package struct ImportRun {
             guard count == equal else { throw refusal }
         }
         try await refuseSurplus(after: survey.count, load, advice)
+        guard let types = survey.types, !options.types, !load.values.wasPrefixEmpty,
+            let prefix = advice.options.keyPrefix, load.values.mayRead(Bytes(prefix.utf8))
+        else { return }
+        try await stored.repeating { () async throws(CommandFailure) in
+            try await StoredTable(below: prefix, in: stored).refuseChange(to: types, advice)
+        }
     }
 
     private func refuseSurplus(

@@ -13,9 +13,9 @@ struct ImportSurvey {
     /// Whether a key has two slashes, of which one follows the prefix.
     private(set) var hasSubfolders = false
     private(set) var warnings: [Diagnosis] = []
+    private(set) var types: TableTypes?
     private let advice: ImportAdvice
     private let footer: CSVFooter
-    private var types: TableTypes?
     private var keys: RepeatedKeys
 
     /// An escape such as `\u0001` makes six bytes of one.

@@ -1,10 +1,11 @@
-/// Finds out how the rows below a prefix have got their keys, which an update has to keep.
+/// Finds out how the rows below a prefix have got their keys and types, which an update keeps.
 ///
 /// The new file cannot tell. History: (1) the ids 900 to 999 needed no zeros, (2) the next version
 /// reached 1005, so the advice had `--pad-keys`, (3) the update stored every row a second time.
 internal import Base
 internal import CommandSupport
 internal import JSONBytes
+internal import Settings
 
 struct StoredTable {
     /// The first rows and then the last ones, without the prefix. Keys with zeros sort first.
@@ -45,6 +46,20 @@ struct StoredTable {
         options.useKey([])
         options.prune = advice.options.prune
         return options
+    }
+
+    /// History without this: (1) the rows of May have their amounts as text, (2) those of June get
+    /// numbers, (3) no query can read the column, and programs find another type than before.
+    func refuseChange(to types: TableTypes, _ advice: ImportAdvice) throws(CommandFailure) {
+        let names = rows.lazy.compactMap { types.firstColumn(thatIsTextIn: $0.value) }
+        guard let name = names.first else { return }
+        throw CommandFailure(
+            .dataWrong, "types_differ",
+            "the stored rows have the column \(CSVReader.shown(name)) as text, and the new ones "
+                + "would get a type; give --text-column, --no-types or --types",
+            advice: advice.correction(because: "keeps it text; --types converts the new rows") {
+                $0.textColumn.append(String(decoding: name, as: UTF8.self))
+            })
     }
 
     private func hasKeys(from columns: [String], digits: Int?) -> Bool {

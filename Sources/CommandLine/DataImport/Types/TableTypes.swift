@@ -78,6 +78,20 @@ struct TableTypes {
     /// The columns of the objects so far, by the rules of `martlet kv columns`.
     var found: [FoundColumn] { columns.map(\.found).filter { $0.count > 0 } }
 
+    /// The name of a column that a stored row has as a string which these types would not produce.
+    func firstColumn(thatIsTextIn object: Bytes) -> Bytes? {
+        let members = JSONText.members(of: object) ?? []
+        for var column in columns where column.spelling != nil {
+            guard let stored = members.last(where: { $0.name == column.found.name })?.value,
+                let text = stored.string
+            else { continue }
+            var json = Bytes()
+            let fits = text.withUnsafeBytes { column.append($0, firstYear: firstYear, to: &json) }
+            if !fits || json != stored.bytes { return column.found.name }
+        }
+        return nil
+    }
+
     /// Returns nil for a row that does not fit the surveyed ones.
     mutating func object(_ row: CSVRow) -> Bytes? {
         var json = Bytes(capacity: row.byteCount + overheadBytes)

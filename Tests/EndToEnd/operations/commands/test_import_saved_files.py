@@ -234,3 +234,22 @@ def test_spaces_can_be_kept(load, node):
 
 def test_the_removed_spelling_of_the_prefix_names_the_other(load):
     assert "--prefix" in load(TABLE, "--key-prefix t/", 64).messages
+
+
+@pytest.mark.parametrize("cell", ["10", "TRUE", "24.12.2026"])
+def test_new_rows_get_no_type_that_the_stored_ones_lack(node, shell, tmp_path, cell):
+    for number in 1, 2, 3:
+        (tmp_path / f"f{number}").write_text(f"id,day,a\nn{number},2026-01-02,{cell}\n")
+    command = "martlet kv import --prefix t/ --key-column id"
+    shell(f"{command} f1 --no-types")
+    refused = shell(f"{command} f2", 65)
+    assert '"a" as text' in error(refused) and len(rows(node)) == 1
+    shell(advice(refused))
+    shell(f"{command} f3 --types")
+    assert [row["a"] == cell for row in rows(node)] == [True, True, False]
+
+
+def test_a_repeated_key_is_found_among_more_keys_than_the_command_remembers(load):
+    descending = "".join(f"{n},x\n" for n in range(3_100_000, 0, -1))
+    refused = load(f"id,a\n{descending}5,y\n", "--prefix t/ --key-column id", 65)
+    assert "line 3100002" in error(refused)
