@@ -1,5 +1,5 @@
-/// The entries that `martlet kv import` reads from JSON: as `martlet export` prints them, as people
-/// write them, and as `/v1/raw/scan` returns them in pages.
+/// The entries that `martlet kv import` reads from JSON: as `martlet kv export` prints them, as
+/// people write them, and as `/v1/raw/scan` returns them in pages.
 ///
 /// A mistake is reported with its line and an example of what is right. A page that ends with
 /// `next_cursor` is only a part of its scan: unless the next page follows, the input is incomplete.
@@ -19,7 +19,7 @@ struct ImportDocuments {
         "key", "key_base64", "value", "value_base64", QuotedValues.name, "expires_at",
         "ttl_seconds",
     ]
-    /// Further members that `martlet get --json` prints.
+    /// Further members that `martlet kv get --json` prints.
     private static let ignoredNames = ["etag", "version", "staleness_ms"]
 
     /// - Parameter start: the input that has been read already.

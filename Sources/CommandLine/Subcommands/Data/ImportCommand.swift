@@ -1,4 +1,4 @@
-/// `martlet import` and `martlet kv import`: write the entries of an export or of a table.
+/// `martlet kv import` and `martlet raw import`: write the entries of an export or of a table.
 internal import ArgumentParser
 internal import CommandSupport
 internal import DataImport
