@@ -135,6 +135,15 @@ struct RowQuery {
 
     private func name(of column: Int) -> Bytes { table.memberNames[column] }
 
+    /// A node would read the column `a.b`, where it is NULL, from the member `b` of a column `a`.
+    private func exactPath(of column: Int) -> Bytes? {
+        let own = name(of: column)
+        guard own.contains(ascii(".")),
+            table.memberNames.contains(where: { own.starts(with: $0 + [ascii(".")]) })
+        else { return nil }
+        return PointerParts.pointer(to: [own])
+    }
+
     /// Whether the rows contain these columns and those of the filters. A node would take the
     /// initial value of a column for NULL.
     private func isStored(_ columns: [Int]) -> Bool {
@@ -173,6 +182,7 @@ struct RowQuery {
                 let type = converted.contains(position) ? column.comparableType : nil
                 json.member("name", name(of: position))
                 json.member("type", type ?? Bytes("json".utf8))
+                if let path = exactPath(of: position) { json.member("path", path) }
             }
             json.objects("where", filters) { $0.write(for: table, to: &$1) }
             members(&json)

@@ -52,11 +52,11 @@ struct SortingTests {
         #expect(order.map(\.isDescending) == [false, true])
     }
 
-    @Test func theWholeValueIsAnObjectUnlessItIsDeclared() throws {
+    @Test func theValueIsAMemberOnlyIfItIsDeclared() throws {
         let value = "{ \"_value\":\n1.50 }"
         let whole = try query("", select: "_value", isInvalidNull: true)
         #expect(
-            try rows(whole, [value, "[]"]) == [#"{"_value":{"_value":1.50}}"#, #"{"_value":null}"#])
+            try rows(whole, [value, "[]"]) == [#"{"_value":{"_value":1.50}}"#, #"{"_value":[]}"#])
         #expect(try rows(query("_value:json"), [value]) == [#"{"_value":1.50}"#])
         #expect(throws: QueryFailure.self) { try rows(query("", select: "_value"), ["1},{"]) }
     }

@@ -196,6 +196,8 @@ class Column:
     type: str
     #: Whether the dots in the name may lead into nested values.
     is_path: bool = False
+    #: Whether a node would take the name for a path into another column, although it is none.
+    resembles_path: bool = False
 
     def __post_init__(self) -> None:
         if self.type not in _CONVERSIONS and self.digits is None:
@@ -207,7 +209,8 @@ class Column:
     @property
     def fields(self) -> dict[str, str]:
         """The column in a request."""
-        path = {"path": self.name} if self.is_path else {}
+        pointer = "/" + self.name.replace("~", "~0").replace("/", "~1")
+        path = {"path": pointer} if self.resembles_path else {}
         return {"name": self.name, "type": self.type, **path}
 
     @property

@@ -62,10 +62,14 @@ def plan(
     if all_types[KEY] not in ("text", "bytes") or all_types[VERSION] != "int64":
         raise ValueError(f"{KEY} must be text or bytes, and {VERSION} must be int64.")
     fixed = {KEY, VERSION, *(column["name"] for column in described)}
-    known = {
-        member: Column(member, kind, 0 < member.count(".") < PATH_PARTS_MAX and member not in fixed)
-        for member, kind in all_types.items()
-    }
+    known: dict[str, Column] = {}
+    for member, kind in all_types.items():
+        has_dots = 0 < member.count(".") < PATH_PARTS_MAX
+        if has_dots and member in fixed:
+            is_below = any(member.startswith(f"{other}.") for other in fixed)
+            known[member] = Column(member, kind, resembles_path=is_below)
+        else:
+            known[member] = Column(member, kind, is_path=has_dots)
     warn_of_missing(client, version, prefix, [known[each] for each in schema if each not in fixed])
     columns = tuple(known[member] for member in types)
     query = Query(KeyRange.of(prefix), version, columns, is_invalid_null=invalid == "null")

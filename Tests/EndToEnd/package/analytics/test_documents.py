@@ -57,7 +57,9 @@ def test_paths_lead_through_objects_arrays_and_names_with_dots(node, db):
     columns = [{"name": name, "path": "a.in.1", "type": "int64"} for name in "xy"]
     columns.append({"name": "a.in.1", "type": "int64"})
     page = node.succeed("POST", "/v1/query", {"prefix": "t/0", "columns": columns})
-    assert page["rows"] == [{"x": 1, "y": 1, "a.in.1": None}]
+    assert page["rows"] == [{"x": 1, "y": 1, "a.in.1": 1}]
+    columns[-1]["path"] = "/a.in.1"
+    page = node.succeed("POST", "/v1/query", {"prefix": "t/0", "columns": columns})
     assert page["missing_columns"] == ["a.in.1"]
 
 

@@ -128,6 +128,12 @@ def test_a_sql_table_has_the_types_of_its_description_at_the_snapshot(db):
     assert table.to_table(columns=[]).num_rows == 100
 
 
+def test_a_sql_column_with_a_dot_is_no_member_of_another(db):
+    store(db, [("s/t/1", '{"id":1,"a":{"b":7}}'), ("s/t/2", '{"id":2,"a":{"b":7},"a.b":1}')])
+    describe(db, "t", {"id": "int64", "a": "json", "a.b": "int64"}, ["id"])
+    assert martlet.snapshot(db).table("s/t").to_table()["a.b"].to_pylist() == [None, 1]
+
+
 def test_functions_of_pyarrow_that_bypass_the_reader_fail(db):
     db.put("s/t/1", '{"v":1}')
     table = martlet.snapshot(db).table("s/t", {"v": "int64"})

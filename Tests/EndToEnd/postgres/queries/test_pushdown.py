@@ -104,6 +104,14 @@ def test_columns_with_the_names_of_a_query(sql):
     assert sql.run("SELECT a1, sum(a0), count(count) FROM b GROUP BY a1") == [("4", "3", "1")]
 
 
+def test_a_column_with_a_dot_is_no_member_of_another(sql):
+    sql.run('CREATE TABLE d (a jsonb, "a.b" int)')
+    sql.run("""INSERT INTO d VALUES ('{"b":7}', NULL), ('{"b":7}', 1)""")
+    query = 'SELECT sum("a.b") FROM d'
+    assert "aggregates of d" in "\n".join(row for (row,) in sql.run(f"EXPLAIN VERBOSE {query}"))
+    assert sql.run(query) == [("1",)]
+
+
 @pytest.mark.long
 def test_many_groups_and_a_long_search(sql):
     sql.run("CREATE TABLE t (id int PRIMARY KEY, v int); SET martlet.batch_rows = 5000")
