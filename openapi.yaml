@@ -649,8 +649,8 @@ paths:
         `remove_elements`, each with `path` and `value`. A `remove` with a `value` fails if its path
         has an array, an object or an element that differs from that value.
         The value keeps its expiry. `ttl_seconds` applies to a new key, and so needs `create`.
-        These mistakes get 400: a merge patch that is no object or has the form of a step, and an
-        `append` whose path ends with `/-`.
+        These mistakes get 400: a merge patch that is no object, a step without its array unless the
+        type names a merge patch, and an `append` whose path ends with `/-`.
 
         A failed patch writes nothing. Its code is `key_not_found`, `not_json`, `patch_failed`,
         `number_overflow` or `patch_too_large`. With `txn`, `return_entry` is refused. A patch is

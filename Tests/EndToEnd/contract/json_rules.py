@@ -11,6 +11,13 @@ KEY_DIGITS = 20
 def judge_patch(op: str, patch: object) -> None:
     if patch is None or (op == "patch" and patch not in ([], STEPS)):
         raise Wrong("a patch is JSON, and its steps are those of RFC 6902")
+    if op == "merge" and not isinstance(patch, dict):
+        raise Wrong("a merge patch is an object")
+
+
+def judge_creation(fields: dict[str, Any]) -> None:
+    if "ttl_seconds" in fields and not fields.get("create"):
+        raise Wrong("a patch gives an expiry only to a key that it creates")
 
 
 def judge_prefix(prefix: bytes) -> None:

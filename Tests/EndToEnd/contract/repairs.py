@@ -21,7 +21,9 @@ def repaired(space, op, raw, conditions=()):
     if op in PATCHES:
         patch = STEPS if op == "patch" else fields.get("value_json", {})
         without(fields, "value")
-        fields["value_json"] = patch
+        fields["value_json"] = patch if op == "patch" or isinstance(patch, dict) else {}
+        if "ttl_seconds" in fields:
+            fields["create"] = True
     if op == "insert":
         fields.pop("prefix_base64", None)
         fields["prefix"] = fields.get("prefix", "") + "/"

@@ -58,6 +58,7 @@ def judge(space, op, raw, conditions=()):
         judge_range(op, fields)
     if op in PATCHES:
         judge_patch(op, raw.get("value_json"))
+        judge_creation(fields)
     if op == "insert":
         judge_prefix(fields.get("prefix", b""))
     if op in ("put", "insert") and "value" not in fields:

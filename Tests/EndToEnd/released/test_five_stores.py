@@ -81,9 +81,10 @@ class Expected:
             assert (
                 token["shown"].items() <= node.get(f"/v1/tokens/{token['shown']['name']}").items()
             )
-            assert {path: status(token.get("secret"), path) for path in token["gets"]} == token[
-                "gets"
-            ]
+            # Backups contain the tokens, so their role may list them.
+            is_backup = token["shown"].get("role") == "backup"
+            gets = token["gets"] | ({"/v1/tokens": 200} if is_backup else {})
+            assert {path: status(token.get("secret"), path) for path in gets} == gets
         for ended in self.lines["ended"]:
             assert status(ended["secret"], "/v1/version") == 401, ended["why"]
 

@@ -181,7 +181,7 @@ def test_each_end_of_a_stream_frees_its_place(node, admin, users):
         (f"/v1/scan?prefix=common/&stream=true&at={1 << 62}", 400),
         (WATCH, 200),
     ]
-    for secret in (users(streams=1)("ann"), admin.create("shop", *RIGHTS, streams=1)):
+    for secret in (users(streams=1)("ann"), admin.create("shop", RIGHTS[-1], streams=1)):
         with watching(node, secret, 1):
             for path, _ in ends:
                 await_status(node, secret, f"GET {path}", 429)

@@ -51,7 +51,8 @@ def draw_step(draw, value):
         path = below(path, draw.choice(["-", "-", len(found), 1, -1, "01"] if is_array else NAMES))
     is_true = op == "test" and draw.random() < 0.8
     given = json.loads(json.dumps(found, sort_keys=True)) if is_true else draw_value(draw, 2)
-    return {"op": op, "path": path, "from": source, "value": given}
+    # Unlike the RFC, a node compares the value of a remove.
+    return {"op": op, "path": path, "from": source, "value": None if op == "remove" else given}
 
 
 def is_malformed(step):
@@ -115,12 +116,16 @@ def test_steps_equal_jsonpatch(apply, seeds):
     assert statuses[200] > len(seeds) / 3 and statuses[400] and statuses[409]
 
 
-def test_merges_follow_the_rfc(apply, seeds):
+def test_merges_of_objects_follow_the_rfc(apply, seeds):
     for seed in seeds:
         draw = random.Random(seed)
         value, patch = draw_value(draw), draw_value(draw)
-        response, after = apply(spell(draw, value), spell(draw, patch), MERGE)
-        assert response.status == 200 and is_same(after, merged(value, patch)), seed
+        before = spell(draw, value)
+        response, after = apply(before, spell(draw, patch), MERGE)
+        if isinstance(patch, dict):
+            assert response.status == 200 and is_same(after, merged(value, patch)), seed
+        else:
+            assert (response.status, after) == (400, before), seed
 
 
 def draw_number(draw):

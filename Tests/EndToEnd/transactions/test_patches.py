@@ -201,8 +201,16 @@ def test_a_merge_never_replaces_the_value_or_stores_a_step(cluster, value):
     store(cluster, k='{"n":1}')
     body = {"then": [{"op": "merge", "key": "k", "value_json": value}]}
     problem(send("POST", "/v1/txn", body), 400, "invalid_argument")
-    problem(send("PATCH", "/v1/kv/k", json.dumps(value), merge), 400, "invalid_argument")
+    named = {} if isinstance(value, dict) else merge
+    request = "PATCH", "/v1/kv/k", json.dumps(value), {"Content-Type": "application/json"} | named
+    problem(send(*request), 400, "invalid_argument")
     assert stored(cluster) == {"k": '{"n":1}'}
+
+
+def test_the_type_of_a_merge_patch_sets_members_that_resemble_a_step(cluster):
+    merge = {"Content-Type": "application/merge-patch+json"}
+    ok(cluster[0].send("PATCH", "/v1/kv/k?create=true", LIKE[0], merge))
+    assert json.loads(stored(cluster)["k"]) == LIKE[0]
 
 
 def test_append_with_the_path_of_add_is_refused(cluster):

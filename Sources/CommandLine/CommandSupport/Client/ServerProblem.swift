@@ -103,7 +103,7 @@ package struct ServerProblem {
             server.keyCommand(
                 "get --json", key,
                 because: "shows the \(server.space == .raw ? "tag" : "version") that it has now")
-        case .invalidArgument where detail?.contains("as application/merge-patch+json") == true:
+        case .invalidArgument where detail?.contains("one step of a JSON Patch") == true:
             "--merge   # sets members with these names; a step needs [ ] around it"
         case .versionExpired:
             member("oldest_version").map {

@@ -34,7 +34,9 @@ extension Request {
                 .invalidArgument, at: "body",
                 "Must be an object with the members to change, or an array of steps.")
         }
-        return try Patch(kind, text, in: "")
+        // A client that names the type of a merge patch means an object as its members.
+        let isDeliberate = named == .merge && Patch.kind(ofJSON: text) == .merge
+        return try Patch(kind, text, in: "", checksIntent: !isDeliberate)
     }
 }
 
@@ -92,11 +94,12 @@ extension Fields {
 extension Patch {
     /// - Parameter pointer: the place of the patch in the body.
     fileprivate init(
-        _ kind: Kind, _ text: Bytes, in pointer: @autoclosure () -> String
+        _ kind: Kind, _ text: Bytes, in pointer: @autoclosure () -> String,
+        checksIntent: Bool = true
     ) throws(Problem) {
         do {
             try self.init(kind, text)
-            try checkIntent()
+            if checksIntent { try checkIntent() }
         } catch {
             throw Problem(error, in: pointer())
         }

@@ -92,7 +92,7 @@ def test_cells_stay_text_on_request(title, node, shell, tmp_path):
     (tmp_path / "f").write_text(f"{title}[n],id\n9.4,1\n")
     done = shell(f"{IMPORT} f --key-column id --no-types")
     assert (done.text, stored(node, 1)) == ("1 entry imported\n", '{"[n]":"9.4","id":"1"}')
-    shell(f"{IMPORT} f --key-column id --replace")
+    shell(f"{IMPORT} f --key-column id --replace --types")
     assert stored(node, 1) == '{"[n]":9.4,"id":1}'
 
 
