@@ -56,7 +56,7 @@ info:
       `columns`, `order_by`, `group_by`, `aggregates`, `Range` and `Last-Event-ID`. An empty bound
       still excludes the fields that a bound excludes, such as `key` or `all`.
     - Empty is a value of its own in `value`, `value_json`, `previous_value`, `not_equal`, `values`,
-      `path`, `select`, `or_prefix`, `spread_by`, `leader_zone`, `QueryColumn.name`,
+      `KvComparison.path`, `select`, `or_prefix`, `spread_by`, `leader_zone`, `QueryColumn.name`,
       `QueryAggregate.name`, `IndexColumn.name`, `IndexCondition.name`, `IndexDefinition.prefix`,
       `QuotaSetting.prefix` and `TokenRight.prefix`.
     - Empty matches nothing in `event`, `token`, `ID` and `If-Range`.

@@ -13,8 +13,10 @@ MEMBER_LENGTH = 10
 
 
 def column(number, given):
+    # An index refuses a name with an element such as [0], or with a space at its end.
     names = {
-        part: f"{number}{given[part][:MEMBER_LENGTH]}" for part in given.keys() & {"name", "path"}
+        part: f"{number}{given[part][:MEMBER_LENGTH]}".replace("[", "(").strip(" ")
+        for part in given.keys() & {"name", "path"}
     }
     return given | names | {"type": TYPES[number]}
 

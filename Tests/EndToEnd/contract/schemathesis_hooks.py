@@ -14,7 +14,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 import absent_stores  # noqa: E402
 import index_definitions  # noqa: E402, F401
-from json_rules import judge_member, judge_patch, judge_prefix  # noqa: E402
+from json_rules import judge_creation, judge_member, judge_patch, judge_prefix  # noqa: E402
 from operation_fields import (  # noqa: E402
     ADDRESS, BODIES, BOUNDS, CONDITIONS, KEY_BYTES, KV, LISTS, OWN_TAG, QUERIES, RAW, READS_ONLY,
     RULE, PATCHES, STEPS, STEP_PARAMETERS, STEP_PATHS, TAGS, VALUES, VALUE_BYTES, is_version, plain)
@@ -210,6 +210,8 @@ def broken_rule(case):
             raise Wrong("a lock of Terraform has its own key and body, and no other options")
         if where[1] in VALUES:
             judge_value(where[0], str(case.path_parameters["key"]), case.body)
+        if where == ("PATCH", "/v1/kv/{key}"):
+            judge_creation(query)
         if where in QUERIES:
             judge(*QUERIES[where], query, conditions)
         if where in BODIES and isinstance(case.body, dict):
@@ -270,6 +272,8 @@ def map_case(context, case):
         case.path_parameters = {"key": f"{case.path_parameters['key']}%2F"}
     if where == ("PATCH", "/v1/kv/{key}") and not isinstance(case.body, dict):
         case.body = STEPS
+    if where == ("PATCH", "/v1/kv/{key}") and "ttl_seconds" in (case.query or {}):
+        case.query = case.query | {"create": "true"}
     if where in QUERIES:
         case.query = repaired(*QUERIES[where], case.query or {}, conditions)
     if where in BODIES and isinstance(case.body, dict):
@@ -339,6 +343,9 @@ def filter_failure(context, failure, case, response):
     if name == "RejectedPositiveData" and response.status_code == 409 and case.path in VALUES:
         # The same: whether this id holds the lock, or the value suits the patch.
         return "ID" not in (case.query or {}) and case.method.upper() != "PATCH"
+    if name == "RejectedPositiveData" and "other keys begin with it" in response.text:
+        # The same: whether the key of a DELETE is only the name of a folder.
+        return False
     if name == "RejectedPositiveData" and response.status_code in (412, 416):
         # Whether a condition holds is a matter of what is stored, not of the request.
         return False

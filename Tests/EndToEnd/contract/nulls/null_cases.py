@@ -94,8 +94,8 @@ def field_cases(sample: Sample, path: Path, fields: Json, schema: Json) -> Itera
         yield case(meaning_of_null(name, others | {name: None}, schema), {name: None}, others)
         empty: object = [] if "items" in properties[name] else ""
         meaning = meaning_of_empty(name, empty, properties[name], schema["title"])
-        if fields.get("op") == "patch" and plain(name) == "value":
-            # The empty value is no JSON Patch.
+        if fields.get("op") in ("merge", "patch") and plain(name) in ("value", "value_json"):
+            # The empty value is no patch.
             meaning = Meaning.REFUSED
         yield case(meaning, {name: empty}, others)
         if empty == []:
