@@ -96,8 +96,10 @@ def test_times_with_nine_digits_have_a_type(db, shell):
 
 def test_an_index_tells_that_no_row_has_its_member(node, db, shell):
     db.put("users/a", {"profile": {"email": "ada"}})
-    definition = UNIQUE | {"columns": [{"name": "profile.email", "type": "text"}]}
-    warning = declare(node, definition)["warning"]
+    column = {"name": "profile.email", "type": "text"}
+    definition = UNIQUE | {"columns": [column]}
+    exact = UNIQUE | {"columns": [column | {"path": "/profile.email"}]}
+    warning = declare(node, exact)["warning"]
     assert 'the path "profile.email"' in warning
     node.stop()
     node.start()
