@@ -249,7 +249,7 @@ tidy: lint build-tests ## the same, and compare the metrics with their documents
 fix: setup ## correct the style with swift-format
 	swift format format --in-place --parallel --recursive Package.swift Sources Tests
 
-openapi: setup-tools ## check openapi.yaml with two validators, and convert it for the server
+openapi: setup-tools ## check and convert openapi.yaml, and generate the manual's reference
 	.venv/bin/openapi-spec-validator openapi.yaml
 	.venv/bin/python $(SUITES)/contract/house_style.py openapi.yaml
 	.venv/bin/python make/openapi-json
