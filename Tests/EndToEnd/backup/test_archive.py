@@ -101,6 +101,8 @@ def test_a_return_to_a_disk_image_begins_a_timeline(start, archive, tmp_path):
 
 
 def test_no_moment_lies_within_a_restore(new_node, archive):
+    """A moment between two blocks of a restore would show half of it. So a region refuses reads of
+    its changes while it is closed, and later from any version before the end of the restore."""
     node = new_node()
     put(node, "kv", {b"a": b"1"})
     saved = backup(node)

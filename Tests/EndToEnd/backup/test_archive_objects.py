@@ -20,6 +20,8 @@ def numbers(archive, *options):
 
 
 def test_overlapping_segments_and_the_backups_that_were_complete(archive):
+    """Two writers may store segments that overlap. Segments with equal names have equal commits,
+    and a reader takes each version from only one of them."""
     timeline = Timeline().fill(0)
     for after, to in (0, 3), (0, 2), (2, 5), (3, 4), (4, 9), (5, 6):
         timeline.segment(after, to)

@@ -213,6 +213,7 @@ def test_an_abandoned_restore_opens_its_range(new_node):
 
 
 def test_versions_of_a_lost_cluster_and_of_the_future_are_refused(new_node):
+    """Versions must not go back, so a file from the future is refused. It never moves the clock."""
     source, goal = new_node(), new_node()
     put(source, "kv", {b"a": b"1"})
     saved = backup(source)

@@ -68,6 +68,8 @@ def assert_complete(new, old):
 
 
 def test_a_cluster_without_tokens_gets_an_admin_and_everything_else(old, site, programs):
+    """Keys that needed a token must never be public in a new cluster. So the command adds the
+    tokens before the first key."""
     new = site()
     assert "3 tokens would be restored" in new.run("restore", "saved", "--dry-run")
     assert new.is_untouched()

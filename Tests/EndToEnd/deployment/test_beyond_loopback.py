@@ -219,6 +219,9 @@ def test_a_restore_brings_back_the_first_admin_of_a_lost_cluster(new_node, tmp_p
 
 
 def test_a_node_does_not_open_a_cluster_by_joining_it(new_node):
+    """A new store asks GET /v1/token before it joins. A peer secret alone would not prove that the
+    cluster demands tokens, because the token `anonymous` creates one too. The last admin cannot be
+    revoked, so no later check is needed."""
     (first := new_node(is_local=True)).start()
     second = new_node("--join", first.url)
     error = refusal(second, "open_without_tokens")

@@ -246,6 +246,8 @@ def test_a_recovery_builds_all_indexes_again(new_cluster, stores):
 
 
 def test_a_full_disk_pauses_a_build_but_no_removal(new_cluster):
+    """A full disk must not keep the index that has filled it. So only builds pause, whereas orders
+    and sweeps count as deletions."""
     cluster = new_cluster(1, options=(*OPTIONS, "--capacity", "1GiB"))
     node = cluster[0]
     fill(node)

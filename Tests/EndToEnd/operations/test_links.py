@@ -17,6 +17,8 @@ def lead(cluster: Cluster, node: Node, region: str = "1") -> None:
 
 
 def test_one_broken_link(tmp_path: Path) -> None:
+    """A leader is not safe to stop if its followers cannot reach each other. So each store reports
+    its broken links, and a majority of the other voters must all reach each other."""
     with Network(3, folder=tmp_path) as cluster:
         leader, second, third = cluster.nodes
         lead(cluster, leader)

@@ -20,6 +20,8 @@ def create_users(admin, issuer, prefix="users/{sub}/"):
     ["expiry", "key", *(pytest.param(name, marks=pytest.mark.long) for name in ("token", "right"))],
 )
 def test_watches_and_known_jwts_end(node, admin, issuer, programs, cause):
+    """A watch must not outlive its JWT, so the earliest expiry of a stream is a deadline of its
+    gateway."""
     create_users(admin, issuer)
     admin.create("anonymous", right("kv", ""))
     jwt = issuer.sign("ann", expires_in=3 - TOLERANCE if cause == "expiry" else 300)

@@ -26,6 +26,8 @@ def test_a_refusal_does_not_speak_for_earlier_attempts(cluster):
 
 @pytest.mark.parametrize("first", [None, {"ops": [put("a")]}, {"ops": [put("a"), put("z")]}])
 def test_a_second_commit_with_other_writes_is_refused(cluster, first):
+    """A second commit with other writes must not get the outcome of the first. So the coordinator
+    and the recorded outcome keep a fingerprint of the body."""
     txn = Txn(cluster)
     committed = ok(txn.commit(first)).json()
     assert problem(txn.commit({"ops": [put("b")]}), 409, "txn_ended")["retry"] == "no"

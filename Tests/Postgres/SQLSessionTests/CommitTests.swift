@@ -90,6 +90,8 @@ struct CommitTests {
         #expect(error?.staleTable?.text == bytes(Users.description))
     }
 
+    /// History: (1) A selects a row FOR UPDATE beyond its limit of locks; (2) B locks it; (3) both
+    /// commit other rows. So a commit writes such rows again.
     @Test(arguments: [false, true])
     func aLockedRowIsWrittenAgainOnlyBesideOtherWrites(isShared: Bool) throws {
         let nodes = ScriptedTransport([.succeeded()])

@@ -47,6 +47,8 @@ private final class Mirrors: MirrorTable {
             transport.requests.map(\.target) == ["/v1/txns?wait_seconds=0", "/v1/txns/T/rollback"])
     }
 
+    /// History: (1) A and B insert the same keys in the same order; (2) each batch gets a part of
+    /// them, and they deadlock. So the keys after a busy one are released, and locked one by one.
     @Test func aLaterKeyIsReleasedBeforeTheWaitForAnEarlierOne() throws {
         let locks = try begin(
             step(Self.busy, Self.free, status: 201), step(), step(Self.free), step(Self.free))

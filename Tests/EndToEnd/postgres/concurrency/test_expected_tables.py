@@ -24,12 +24,16 @@ def test_lock_after_the_insert_fails_it(sql, other):
 
 
 def test_insert_does_not_pass_a_lock_after_the_update(sql, other):
+    """History: (1) B compares a guard in advance; (2) A locks that table; (3) B inserts a row
+    without waiting. B's commit then returns 40001, as if the insert had come first."""
     sql.run(f"SET lock_timeout = 20; {UPDATE}")
     other.run(LOCK)
     assert sql.outcome(f"{APPEND}; COMMIT") in ("40001", "55P03")
 
 
 def test_lock_before_the_transaction_fails_nothing(sql, rival):
+    """If its comparison in advance fails, a session must not wait for a table that it may never
+    write. So it forgets the expected tables, and repeats its request without them."""
     rival.run(f"{LOCK}; COMMIT")
     sql.run(f"{UPDATE}; {APPEND}; COMMIT")
 
@@ -49,6 +53,9 @@ def test_only_the_insert_waits_for_its_table(sql, other):
 
 @pytest.mark.parametrize("end", ["COMMIT", "ROLLBACK"])
 def test_lock_of_the_same_server_only_delays_the_insert(sql, peer, end):
+    """A session must not get 40001 because of a lock of its own server. So each lease is announced
+    through PostgreSQL's queue of cache invalidations, before its local lock ends. A transaction
+    that has received an announcement, or has lost messages of that queue, reads the guard."""
     sql.run(UPDATE)
     peer.run(LOCK)
     assert peer.blocks(sql, f"{APPEND}; COMMIT")

@@ -59,6 +59,8 @@ def test_clause_that_was_rolled_back_does_not_count(sql, proxy):
 
 
 def test_commit_locks_a_lost_parent_again(sql, other, proxy):
+    """History: (1) B adds a file, and loses the lock of its folder; (2) A locks the folder, and
+    sees no files; (3) B commits; (4) A deletes both. So a commit locks its lost parents again."""
     sql.run(f"BEGIN; {FILE}")
     lose_locks(proxy)
     other.run(f"BEGIN; {LOCK}")

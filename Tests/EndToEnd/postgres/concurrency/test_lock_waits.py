@@ -90,6 +90,8 @@ def test_wait_that_ends_keeps_the_earlier_locks(sql, rival, held, end, state):
 
 @pytest.mark.parametrize("source", ["", "FROM generate_series(1, 2)"])
 def test_update_of_many_rows_waits_without_the_later_ones(sql, rival, source):
+    """History: (1) A has row 2; (2) B locks rows 1 and 3 of a batch, and waits for 2; (3) A updates
+    row 3. So B keeps only the rows before the first busy one."""
     sql.run("INSERT INTO t SELECT generate_series(5, 1200), 0")
     sql.run(f"BEGIN; {add(600)}")
     assert sql.blocks(rival, f"BEGIN; SAVEPOINT s; UPDATE t SET n = n + 1 {source}")
@@ -225,6 +227,8 @@ def test_migration_waits_for_a_row_of_another_server(sql, other, level):
 
 @pytest.mark.parametrize("before", ["", add(2)])
 def test_lock_with_a_lost_response_is_taken_once(sql, proxy, before):
+    """History: (1) the response to A's first lock is lost; (2) A begins again, and waits for
+    itself. So A closes the connection before it repeats that request."""
     sql.run(add(1))
     sql.run(f"BEGIN; {before}")
     proxy.faults.append(Relay.lose_response)
@@ -243,6 +247,9 @@ def test_one_server_needs_no_locks_in_the_cluster(sql, peer, lost_locks):
 
 
 def test_deadlock_through_lost_locks_of_two_servers_ends(start, sql, connect, schema):
+    """History: (1) A and D on two servers lose their locks; (2) B and C wait for their mirrors,
+    unseen by the cluster; (3) A waits for C, and D for B. So after a loss, a wait of two seconds
+    gives up all mirrors. B and C also ask the cluster again, at doubling intervals."""
     node = start()
     sql.attach(f"far_{schema}", node.url)
     sql.run(CREATE)

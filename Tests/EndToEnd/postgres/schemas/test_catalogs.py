@@ -121,6 +121,8 @@ def test_failure_blocks_only_its_users(sql, other):
 
 @pytest.mark.parametrize("text", [b"{", b'{"format":99}', b"\xff\x00"])
 def test_unreadable_record_blocks_only_itself(sql, other, schema, text):
+    """History: (1) a definition is damaged; (2) B skips it, and drops its local object with the
+    privileges. So an unreadable definition is matched by the name in its key."""
     sql.run('CREATE TABLE "a b" (); CREATE DOMAIN d int; CREATE TABLE t (v d); CREATE SEQUENCE s')
     sql.run("CREATE TABLE u ()")
     other.run(f'{REFRESH}; GRANT SELECT ON "a b", s TO PUBLIC')

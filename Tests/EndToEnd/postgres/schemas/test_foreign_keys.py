@@ -90,6 +90,9 @@ def test_checks_keep_the_conflicts_of_the_isolation_level(sql, other, create, mo
 def test_child_that_changes_just_before_the_commit(
     sql, other, proxy, create, columns, value, outcome
 ):
+    """History: (1) A deletes a parent; (2) B lets an old child refer to it, in a column that A's
+    index lacks; (3) A commits. So the search for children uses only an index with all columns of
+    the foreign key, or the rows."""
     create(
         "",
         "ALTER TABLE p ADD UNIQUE (id, code); INSERT INTO c VALUES (1, 1);"
@@ -122,6 +125,9 @@ def test_child_that_changes_just_before_the_commit(
 )
 @pytest.mark.usefixtures("lost_locks")
 def test_later_change_does_not_hide_a_new_child(sql, other, create, change):
+    """History: (1) A deletes a parent; (2) B commits a new child; (3) A renames the child table,
+    and so copies B's row. So after a change of either description, the whole child table must be
+    unchanged since the deletion."""
     create()
     sql.run(f"BEGIN; {DELETE}")
     other.run(INSERT)
@@ -168,6 +174,8 @@ def test_sessions_wait(sql, rival, create, action, first, second, outcome):
 
 
 def test_other_server_reloads_both_tables(sql, other, create):
+    """History: (1) A creates a child table; (2) B's server reloads only the parent, and cannot
+    cascade. So a reload includes the changed tables to which foreign keys lead."""
     create("")
     for change in [
         "CREATE TABLE d (id serial PRIMARY KEY, p int REFERENCES p ON DELETE CASCADE);"
@@ -228,6 +236,9 @@ def test_detaching_keeps_the_keys(sql, other, schema, create):
 def test_copy_in_parts_commits_no_orphan(
     sql, schema, create, timing, before, parents, state, count
 ):
+    """History: (1) A inserts a parent; (2) its COPY commits children in parts; (3) A rolls back. So
+    a part is checked before it commits, and is refused if its transaction has changed a parent
+    table."""
     create(f"REFERENCES p {timing}")
     rows = "".join(f"{number}\t{parent}\n" for number, parent in enumerate(parents))
     script = f"SET martlet.batch_rows = 2; {before} COPY c (id, p) FROM STDIN;\n{rows}\\.\n"
@@ -236,6 +247,8 @@ def test_copy_in_parts_commits_no_orphan(
 
 
 def test_trigger_cannot_keep_an_orphan(sql, create):
+    """If the BEFORE trigger of a child skips a row that a cascade deletes, the statement fails.
+    PostgreSQL would keep the orphan."""
     create("REFERENCES p ON DELETE CASCADE", INSERT)
     sql.run("CREATE FUNCTION skip() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'")
     sql.run("CREATE TRIGGER skip BEFORE DELETE ON c FOR EACH ROW EXECUTE FUNCTION skip()")

@@ -79,6 +79,8 @@ def test_description_has_the_oldest_format_that_expresses_it(sql, schema, elemen
 
 
 def test_database_with_another_locale_does_not_use_an_index(sql, schema):
+    """History: (1) A creates a unique index on lower(email); (2) B has another locale, and writes
+    other entries. So the description names the locale, and B refuses to write the table."""
     sql.run("CREATE TABLE t (s text); CREATE UNIQUE INDEX ON t (lower(s))")
     sql.run('CREATE TABLE u (s text); CREATE UNIQUE INDEX ON u (lower(s COLLATE "C"))')
     sql.run("CREATE INDEX ON u (s) WHERE s IN ('a', 'b') OR s <> '' OR s LIKE 'a%'")

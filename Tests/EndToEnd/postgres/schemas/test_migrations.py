@@ -84,6 +84,8 @@ def test_new_names_and_defaults_write_no_row(sql, other, schema, large, level):
 
 
 def test_new_table_does_not_take_the_keys_of_a_renamed_one(sql, schema, large):
+    """History: (1) t is renamed to u, which keeps its keys; (2) u becomes empty; (3) a new t shares
+    these keys. So a new table or index avoids a prefix that has a record."""
     sql.run("ALTER TABLE t RENAME TO u; TRUNCATE u")
     create(sql, 2)
     assert sql.run("TABLE u") == []
@@ -119,6 +121,8 @@ def test_failed_migration_leaves_nothing(sql, other, schema, large):
 
 
 def test_cancelled_migration_reports_no_unknown_commit(sql, peer, schema, proxy, large):
+    """A batch of a draft cannot commit the migration. So its unknown outcome is an ordinary
+    failure, and not 08007."""
     def cancel(relay):
         relay.lose_response()
         peer.run(f"SELECT pg_cancel_backend({sql.pid})")
@@ -167,6 +171,8 @@ def test_delayed_requests_of_a_migration_change_nothing(sql, schema, proxy, larg
 
 
 def test_lookup_does_not_miss_a_row_that_moves(sql, other, proxy, large):
+    """History: (1) B's lookup reads the description; (2) A commits, and deletes the old rows; (3) B
+    finds no row. So after a miss, the lookup reads the description again."""
     def migrate(relay):
         other.run(CONVERT)
         relay.forward()

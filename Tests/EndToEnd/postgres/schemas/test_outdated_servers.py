@@ -77,6 +77,8 @@ def test_change_of_a_sequence_keeps_that_of_another_server(sql, other):
 
 
 def test_renamed_index_takes_a_name_that_another_server_has_freed(sql, other):
+    """History: (1) A swaps two names; (2) B can rename neither object. So the object that holds a
+    needed name first gets a free one."""
     sql.run("CREATE TABLE t (v int); CREATE INDEX i ON t (v); CREATE INDEX j ON t (v)")
     other.run(REFRESH)
     sql.run("DROP INDEX j")

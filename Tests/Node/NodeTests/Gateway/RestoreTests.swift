@@ -222,6 +222,8 @@ extension Command {
         #expect(try gateway.restore(future, "ignore_clock=true&replace=true") == nil)
     }
 
+    /// If a file of a chain were left out, old values would stay. So the table of restores has the
+    /// versions between which the keys are, and an incremental file must span them.
     @Test func anIncrementalFileNeedsItsBase() throws {
         let gateway = try ClusterGateway.restoring()
         try gateway.restore(file(version: 10), "more=true")

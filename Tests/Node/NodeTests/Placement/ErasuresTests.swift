@@ -23,6 +23,8 @@ import Testing
         return erased
     }
 
+    /// Keys must not stay on a store without their region. So the keys that a replica gives up are
+    /// erased, and so is every gap between the regions at each start.
     @Test func aStartErasesExactlyTheGaps() {
         var erasures = Erasures()
         erasures.begin()

@@ -36,6 +36,8 @@ import TokenRules
         #expect(statuses(second) == [401] && node.verifications.isEmpty)
     }
 
+    /// A known JWT or a late verdict must not outlive its key or its token. So the gateway matches
+    /// it again whenever the revision differs, and checks `exp` at each request.
     @Test func aVerdictDoesNotOutliveItsToken() {
         let request = node.get(with: "ann")
         node.adopt(.of(revision: 2))

@@ -104,6 +104,8 @@ import Transactions
         #expect(again == (Array(0..<80), [100, 20]))
     }
 
+    /// A write may be refused because of an earlier one of its batch, which then fails. So such a
+    /// refusal counts only after the earlier write has committed.
     @Test func aRefusalThatRestsOnAnEarlierWriteWaitsForItsCommit() throws {
         let writes = ["a", "z"].map { Transaction(then: [.row($0, "x")]) }
         let (outcomes, sizes) = try carryOut(writes) {

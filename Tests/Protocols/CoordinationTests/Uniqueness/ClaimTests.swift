@@ -24,6 +24,8 @@ import Transactions
         #expect(odd == .failed(.notIndexable(index: "mail", key: Key(utf8: "b"))))
     }
 
+    /// A resolver could commit a claim that was never probed. So a part with claims has no
+    /// `minCommit`.
     @Test func noResolverCanCommitAClaim() throws {
         let commit = try regions.lock(.noRow("a"), .row("z", "x"))
         #expect(try regions.locks().map { $0.minCommit != nil } == [true, false])
@@ -86,6 +88,8 @@ import Transactions
         #expect(regions.rivalCount <= 8 * commits.count)
     }
 
+    /// History: (1) the older claim rolls back, (2) a third one misses the hidden claim. So a
+    /// hidden claim begins again even if its probes find nothing.
     @Test func aHiddenClaimHoldsNobodyUpAndNeverCommits() throws {
         let (older, hidden) = try (regions.lock(.row("a", "x")), regions.lock(.row("b", "x")))
         older.step(.abandoned)
@@ -105,6 +109,8 @@ import Transactions
         #expect(younger.coordinator.restartCount == 0)
     }
 
+    /// The oldest claim must not give up while its rivals roll back slowly. So its limit of time
+    /// does not apply to a rival whose probe or verdict has reached the leader.
     @Test func theOldestOutwaitsASlowRollback() throws {
         let (older, slow) = try (regions.lock(.row("a", "x")), regions.lock(.row("z", "x")))
         try slow.run { if case .commitStep(.finish)? = $0 { true } else { false } }
@@ -130,6 +136,9 @@ import Transactions
         #expect(try regions.lock(.row("b", "x"), .row("z", "x")).run()?.failure == violation("b"))
     }
 
+    /// History: (1) a touch extends a row just before it expires, and is not applied yet, (2) a
+    /// probe takes the address for free. So an expired holder is a doubt, and the probe is repeated
+    /// until no write of that row is in progress. Any later touch finds the row expired.
     @Test(arguments: [false, true]) func anExpiryWaitsForATouch(arrives: Bool) throws {
         try regions.store(.row("z", "x", seconds: 5))
         let touch = try regions.decide(.touch(Key(utf8: "z"), timeToLive: nil))
@@ -140,6 +149,8 @@ import Transactions
         #expect(try claim.run()?.failure == (arrives ? violation("a") : nil))
     }
 
+    /// A PUT may keep an address that expires before its commit. So the previous value sets
+    /// `validUntil`, and a revised prewrite with a new claim restarts the attempt.
     @Test func aRevisionWithANewClaimBeginsAgain() throws {
         try regions.store(.row("z", "x", seconds: 5))
         let keeper = try regions.lock(.row("z", "x"))

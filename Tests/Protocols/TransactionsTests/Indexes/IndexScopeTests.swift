@@ -39,6 +39,8 @@ import Transactions
         }
     }
 
+    /// A row is also odd if a member of the index's condition has the wrong type. Odd entries have
+    /// no folder and are ordered by their keys, so a query reads only those of its range.
     @Test func theFolderPrecedesTheCellsUnlessTheRowIsOdd() throws {
         let index = try index(isPerFolder: true)
         for (key, folder) in [("k/u/1/2", "u/"), ("k/u/", "u/"), ("k//1", "/"), ("k/u", "")] {

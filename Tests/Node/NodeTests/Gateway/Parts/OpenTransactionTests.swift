@@ -91,6 +91,8 @@ private final class Host {
         #expect(host.step(.ran(done)) + host.answer(.release) == ["release", "committed"])
     }
 
+    /// History: (1) a put times out, (2) the commit that was queued behind it writes the rest. So
+    /// the failure of such a step rolls the transaction back.
     @Test func aCommitBehindAFailedWriteRollsBack() {
         #expect(host.call(.begin) + host.call(.step, writeCount: 1) == ["open", "lock"])
         let writer = host.lastCaller
@@ -113,6 +115,9 @@ private final class Host {
         #expect(host.call(.commit) + host.answer(.lock, done) == ["open", "forbidden"])
     }
 
+    /// A subject may commit with a new JWT that has fewer rights, so the commit carries the ranges
+    /// that this JWT may write. The coordinator checks its buffer only when all earlier calls have
+    /// ended, so that a repeated commit still gets its outcome.
     @Test func aRepeatedCommitWithFewerRightsLearnsTheOutcome() {
         host.beginWithLock()
         host.writable = [.all]

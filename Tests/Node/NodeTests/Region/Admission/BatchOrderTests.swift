@@ -58,6 +58,8 @@ import Transactions
         }
     }
 
+    /// Many small writes with long lists would stall the event loop. So a turn makes a limited
+    /// number of entries, and further admitted writes wait in their order.
     @Test func writesThatAreWokenTogetherMakeTheirEntriesInTurnAndInOrder() throws {
         var host = try indexedHost()
         let id = LockID(start: Timestamp(host.now.wall), part: 0, anchor: key)

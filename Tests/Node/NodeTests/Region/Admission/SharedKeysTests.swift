@@ -51,6 +51,8 @@ import Transactions
         #expect(room.turns[writes[2]] == .begins)
     }
 
+    /// Two readers that both went on to write the key would wait for each other. So the access is
+    /// fixed before the first wait, and a two-phase commit rolls back before its second branch.
     @Test mutating func aKeyThatOnlyTheSecondBranchWritesIsExclusive() {
         var creator = Self.reader("b")
         creator.otherwise = Self.put.then

@@ -302,6 +302,8 @@ private final class Leader {
         #expect(leader.take(5, .shared, wait: .zero) == .held(Leader.key))
     }
 
+    /// History: (1) a delayed message weakens A's lock, (2) A's next request strengthens it again,
+    /// which hides the gap. So each upgrade is a grant with a version of its own.
     @Test func aDelayedWeakeningInterruptsOnlyTheStrongerMode() {
         let told = Leader.hold(1, since: 5)
         _ = leader.take(1)

@@ -45,6 +45,8 @@ import Transactions
         return count
     }
 
+    /// A delayed order could revive a removed index. So a region ignores revisions below its
+    /// highest one, which splits and merges pass on.
     @Test func everyVersionIsIndexedAndALateOrderRevivesNothing() throws {
         try order([1])
         #expect(try entryCount() == 3)

@@ -32,6 +32,8 @@ import Transactions
         #expect(aging.first.wall == Part.wall(100) && aging.isRecordOld)
     }
 
+    /// The first part of a read takes a timestamp, which exposes a version from the future. Clients
+    /// and cursors cannot mark a version as issued.
     @Test mutating func aVersionFromTheFutureIsRefused() {
         let last = time.issueCommit(at: Part.wall(100))
         let read = Transaction(then: [], asOf: .version(Part.version(101)))
