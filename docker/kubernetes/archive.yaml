@@ -1,12 +1,6 @@
 # A continuous, encrypted backup of the cluster of martlet.yaml into S3.
-# docs/operations/backup.md is the manual.
-# Name your image, bucket, endpoint and region below, and keep a copy of the key elsewhere.
-#
-#   (umask 077; set -C; openssl rand -hex 32 > archive.key)
-#   martlet token create archive --role backup --file archive.token
-#   kubectl create secret generic martlet-archive --from-file=archive.key --from-file=s3.toml \
-#     --from-file=token=archive.token
-#   kubectl apply -f docker/kubernetes/archive.yaml
+# docs/setup/kubernetes.md#archive-and-restore is the manual.
+# Name your image, bucket, endpoint and region below.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -35,7 +29,10 @@ spec:
           imagePullPolicy: IfNotPresent
           command: [martlet, archive, run, "s3://backups/shop"]
           env:
-            - {name: MARTLET_URL, value: "http://martlet:7171"}
+            # An address without a scheme means https if the component tls names an authority.
+            - {name: MARTLET_URL, value: "martlet:7171"}
+            - name: MARTLET_TLS_CA
+              valueFrom: {configMapKeyRef: {name: martlet-tls, key: ca-file, optional: true}}
             - {name: MARTLET_S3_ENDPOINT, value: "https://s3.example.org"}
             - {name: MARTLET_S3_REGION, value: eu-central-1}
             - {name: MARTLET_S3_CREDENTIALS_FILE, value: /etc/martlet-archive/s3.toml}
@@ -49,6 +46,9 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: secrets, mountPath: /etc/martlet-archive, readOnly: true}
+            - {name: authority, mountPath: /etc/martlet/tls, readOnly: true}
       volumes:
         - name: secrets
           secret: {secretName: martlet-archive, defaultMode: 0440}
+        - name: authority
+          secret: {secretName: martlet-tls, optional: true, items: [{key: ca.crt, path: ca.crt}]}

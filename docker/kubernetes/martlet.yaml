@@ -1,15 +1,8 @@
-# A Martlet cluster of three nodes that can be scaled up. docs/setup/install.md is the manual.
+# A Martlet cluster of three nodes on three hosts. docs/setup/kubernetes.md is the manual, and
+# kustomization.yaml has the image, the number of pods and the options.
 #
-#   (umask 077; set -C; openssl rand -hex 32 > admin.token)
-#   kubectl create secret generic martlet-join --from-file=token=admin.token
-#   kubectl apply -f docker/kubernetes/martlet.yaml
-#   kubectl exec martlet-0 -- touch /run/martlet/create-cluster    # once, when the pod runs
-#   kubectl scale statefulset martlet --replicas 6
-#
-# The image is in no registry: build it with `make docker`, push it, and name it below.
-#
-# The Secret has the admin token of the new cluster. The pods show it to join, and to ask whether they
-# may stop. The nodes run without TLS (--insecure), so data and secrets travel in the clear.
+# The Secret martlet-join has the admin token of the new cluster. The pods show it to join, and to
+# ask whether they may stop. Without the component tls, data and secrets travel in the clear.
 
 # The stable names of the pods. A node is ready only after it has reached others by these names.
 apiVersion: v1
@@ -100,13 +93,17 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app.kubernetes.io/name: martlet}
-        - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
-          # Otherwise a control plane counts as an empty host, and no worker gets a second pod.
-          nodeTaintsPolicy: Honor
-          labelSelector:
-            matchLabels: {app.kubernetes.io/name: martlet}
+      # An evicted pod waits for a host without another pod. History with a mere spread: (1) a host
+      # is drained, (2) its pod joins another one, (3) nothing moves it back, (4) the loss of that
+      # host takes two of three copies.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app.kubernetes.io/name: martlet}
+                # The rule of a running pod would otherwise keep those of shared-hosts away too.
+                matchExpressions: [{key: martlet-shares-host, operator: DoesNotExist}]
       containers:
         - name: martlet
           image: martlet:latest
@@ -120,13 +117,32 @@ spec:
             - -c
             - |
               set -eu
-              trap 'exit 0' TERM
+              # The first process of a container ignores a signal for which it has no handler, and
+              # a shell runs its handlers only between commands or during `wait`.
+              trap 'kill ${!-} 2>/dev/null || :; exit 0' TERM
+              case ",${HELD_PODS-}," in *",$POD,"*)
+                echo "The ConfigMap martlet-hold keeps the node of $POD stopped." >&2
+                sleep infinity & wait
+              esac
+              # A file marks an unfinished conversion, because DATA_KEYS exists before its end.
+              if [ -n "${MARTLET_ENCRYPTION_KEY_FILE-}" ] && [ -e "$MARTLET_DATA_DIR/IDENTITY" ]
+              then
+                begun=$MARTLET_DATA_DIR.encrypting
+                if [ -e "$begun" ] || [ ! -e "$MARTLET_DATA_DIR/DATA_KEYS" ]; then
+                  touch "$begun"
+                  sync "${begun%/*}"
+                  martlet encrypt --data-dir "$MARTLET_DATA_DIR" & wait $!
+                  rm "$begun"
+                fi
+              fi
               # The value of a label has at most 63 bytes.
               host=$(printf %.63s "$HOST")
-              set -- serve "--label=host=$host" ${ZONE:+"--label=zone=$ZONE"} \
-                "--allow-host=martlet" "--allow-host=martlet.$NAMESPACE" \
-                "--allow-host=martlet.$NAMESPACE.svc" \
-                "--allow-host=martlet.$NAMESPACE.svc.cluster.local"
+              set -- serve "--label=host=$host" ${ZONE:+"--label=zone=$ZONE"} "--allow-host=$POD"
+              for name in martlet martlet-peers "$POD.martlet-peers"; do
+                for domain in "" ".$NAMESPACE" ".$NAMESPACE.svc" ".$NAMESPACE.svc.$DOMAIN"; do
+                  set -- "$@" "--allow-host=$name$domain"
+                done
+              done
               if [ ! -e "$MARTLET_DATA_DIR/IDENTITY" ]; then
                 echo "Waiting for $SERVICE. If there is no cluster yet, create one:" \
                   "kubectl exec $POD -- touch $CREATE_FILE" >&2
@@ -150,6 +166,11 @@ spec:
             # Empty unless Kubernetes copies the topology labels of nodes to pods.
             - name: ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            # The pods whose stores stay closed for commands such as `recover`, with commas between
+            # them. It is not a file, because a pod whose node cannot start runs no command.
+            - name: HELD_PODS
+              valueFrom: {configMapKeyRef: {name: martlet-hold, key: pods, optional: true}}
+            - {name: DOMAIN, value: cluster.local}
             - {name: SERVICE, value: "http://martlet:7171"}
             - {name: CREATE_FILE, value: /run/martlet/create-cluster}
             - {name: MARTLET_TOKEN_FILE, value: /etc/martlet/join/token}
@@ -161,13 +182,14 @@ spec:
             - {name: MARTLET_CORES, value: "2"}
           ports:
             - {name: http, containerPort: 7171}
-          # A node opens its port after it has joined and has read its log. Kubernetes also runs
-          # the hook below before it kills a node that has failed a probe. With the grace period of
-          # the pod, the hook could keep that node for ten minutes.
+          # A node opens its port after it has joined and has read its log. A conversion or the
+          # commands in a held pod may need hours before that, so a start may take a day. Kubernetes
+          # also runs the hook below before it kills a node that has failed a probe. With the grace
+          # period of the pod, the hook could keep that node for ten minutes.
           startupProbe:
             httpGet: {path: /livez, port: http}
             periodSeconds: 2
-            failureThreshold: 900
+            failureThreshold: 43200
             terminationGracePeriodSeconds: 30
           livenessProbe:
             httpGet: {path: /livez, port: http}
@@ -188,6 +210,7 @@ spec:
                   - sh
                   - -c
                   - |
+                    case ",${HELD_PODS-}," in *",$POD,"*) exit 0 ;; esac
                     martlet stores --safe-to-stop self --wait --timeout 10m
                     status=$?
                     [ "$status" != 77 ] || echo "This pod stops unchecked. For the next one:" \
@@ -204,9 +227,12 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: run, mountPath: /run/martlet}
+            - {name: tmp, mountPath: /tmp}
             - {name: join, mountPath: /etc/martlet/join, readOnly: true}
       volumes:
         - name: run
+          emptyDir: {}
+        - name: tmp
           emptyDir: {}
         - name: join
           secret: {secretName: martlet-join, defaultMode: 0440}

@@ -1,12 +1,6 @@
 # Restores the archive of archive.yaml into the new cluster of martlet.yaml.
-# docs/operations/recovery.md is the manual.
-# Name your image, bucket, endpoint and region below, and create the Secret of archive.yaml
-# from your copy of the key.
-#
-#   kubectl delete deployment martlet-archive --ignore-not-found
-#   kubectl create -f docker/kubernetes/restore.yaml
-#   kubectl logs -f job/martlet-restore     # ends with the result
-#   kubectl delete job martlet-restore
+# docs/setup/kubernetes.md#archive-and-restore is the manual.
+# Name your image, bucket, endpoint and region below.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -38,7 +32,10 @@ spec:
             - --archive=s3://backups/shop
             - --temp-dir=/var/tmp/restore
           env:
-            - {name: MARTLET_URL, value: "http://martlet:7171"}
+            # An address without a scheme means https if the component tls names an authority.
+            - {name: MARTLET_URL, value: "martlet:7171"}
+            - name: MARTLET_TLS_CA
+              valueFrom: {configMapKeyRef: {name: martlet-tls, key: ca-file, optional: true}}
             - {name: MARTLET_S3_ENDPOINT, value: "https://s3.example.org"}
             - {name: MARTLET_S3_REGION, value: eu-central-1}
             - {name: MARTLET_S3_CREDENTIALS_FILE, value: /etc/martlet-archive/s3.toml}
@@ -52,6 +49,7 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: secrets, mountPath: /etc/martlet-archive, readOnly: true}
+            - {name: authority, mountPath: /etc/martlet/tls, readOnly: true}
             - {name: token, mountPath: /etc/martlet-restore, readOnly: true}
             - {name: scratch, mountPath: /var/tmp/restore}
       volumes:
@@ -63,3 +61,5 @@ spec:
           secret: {secretName: martlet-join, defaultMode: 0440}
         - name: secrets
           secret: {secretName: martlet-archive, defaultMode: 0440}
+        - name: authority
+          secret: {secretName: martlet-tls, optional: true, items: [{key: ca.crt, path: ca.crt}]}

@@ -41,6 +41,9 @@ def pod(file, **fields):
     (container,) = template["spec"]["containers"]
     variables = {}
     for each in container["env"]:
+        # No optional ConfigMap exists.
+        if each.get("valueFrom", {}).get("configMapKeyRef", {}).get("optional"):
+            continue
         text = each["value"] if "value" in each else fields[each["name"]]
         variables[each["name"]] = re.sub(r"\$\((\w+)\)", lambda name: variables[name[1]], text)
     return container, variables

@@ -5,7 +5,6 @@ import re
 import shutil
 
 import pytest
-import yaml
 from harness import LOOPS, ROOT, Client, Programs, free_port, send
 from harness.pages import blocks, first_block
 
@@ -96,17 +95,3 @@ def test_prometheus_takes_the_targets_and_the_alerts(shell):
     (shell.folder / "prometheus.yml").write_text("".join(settings))
     shutil.copy(ROOT / "docker/prometheus/martlet.rules.yml", shell.folder)
     assert "1 rule files found" in shell.run("promtool", "check", "config", "prometheus.yml").text
-
-
-def test_kubectl_names_what_the_manifests_define():
-    """This needs no Kubernetes. scaling/test_kubernetes.py runs the command of the pods."""
-    _, secret, apply, create, wait = first_block("setup/install.md#kubernetes").splitlines()
-    manifests = yaml.safe_load_all((ROOT / apply.split()[-1]).read_text())
-    (pods,) = (each for each in manifests if each["kind"] == "StatefulSet")
-    (container,) = pods["spec"]["template"]["spec"]["containers"]
-    (file,) = (each["value"] for each in container["env"] if each["name"] == "CREATE_FILE")
-    volumes = pods["spec"]["template"]["spec"]["volumes"]
-    (name,) = (each["secret"]["secretName"] for each in volumes if "secret" in each)
-    assert secret.startswith(f"kubectl create secret generic {name} --from-file=token=")
-    assert create.startswith(f"kubectl exec {pods['metadata']['name']}-0 -- touch {file} ")
-    assert wait == f"kubectl rollout status statefulset {pods['metadata']['name']}"

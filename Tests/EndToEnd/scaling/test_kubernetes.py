@@ -6,7 +6,8 @@ import subprocess
 import kubernetes_validate
 import pytest
 import yaml
-from harness import PROGRAM, ROOT, WAIT_SECONDS, Node
+from harness import PROGRAM, ROOT, WAIT_SECONDS, Node, until
+from harness.pages import first_block
 
 MANIFESTS = list(yaml.safe_load_all((ROOT / "docker/kubernetes/martlet.yaml").read_text()))
 (STATEFUL_SET,) = (each for each in MANIFESTS if each["kind"] == "StatefulSet")
@@ -38,6 +39,21 @@ def test_pods_find_each_other_before_they_are_ready():
     assert spec["podManagementPolicy"] == "Parallel"
 
 
+def test_the_first_start_names_what_the_manifests_define():
+    """`make test-kubernetes` runs these commands."""
+    commands = first_block("setup/kubernetes.md#the-first-start")
+    (file,) = (each["value"] for each in CONTAINER["env"] if each["name"] == "CREATE_FILE")
+    volumes = STATEFUL_SET["spec"]["template"]["spec"]["volumes"]
+    (secret,) = (each["secret"]["secretName"] for each in volumes if "secret" in each)
+    assert f"kubectl create secret generic {secret} --from-file=token=" in commands
+    assert f"kubectl exec {STATEFUL_SET['metadata']['name']}-0 -- touch {file};" in commands
+
+
+def test_commands_in_a_pod_can_write_temporary_files():
+    (name,) = (each["name"] for each in CONTAINER["volumeMounts"] if each["mountPath"] == "/tmp")
+    assert {"name": name, "emptyDir": {}} in STATEFUL_SET["spec"]["template"]["spec"]["volumes"]
+
+
 class Pod(Node):
     """Runs the command of the container. Only addresses and paths differ from the manifest."""
 
@@ -47,12 +63,14 @@ class Pod(Node):
         # The node to which the service leads.
         self.service = self
         self.zone = "a" if number else ""
+        # The variables that a ConfigMap or a component adds.
+        self.additions = {}
 
     def command(self):
         return CONTAINER["command"]
 
     def launch(self):
-        variables = {each["name"]: each.get("value") for each in CONTAINER["env"]}
+        variables = {each["name"]: each.get("value", "") for each in CONTAINER["env"]}
         replaced = {
             "POD": self.name,
             "NAMESPACE": "default",
@@ -66,10 +84,71 @@ class Pod(Node):
             "MARTLET_ADVERTISE": self.url,
         }
         assert replaced.keys() <= variables.keys()
-        self.variables = (
-            variables | replaced | {"PATH": f"{self.folder.parent / 'bin'}:{os.defpath}"}
-        )
+        path = {"PATH": f"{self.folder.parent / 'bin'}:{os.defpath}"}
+        self.variables = variables | replaced | path | self.additions
         super().launch()
+
+
+@pytest.fixture
+def pod(tmp_path):
+    """The only pod of a cluster, with the key `a`."""
+    (tmp_path / "bin").mkdir()
+    (tmp_path / "bin/martlet").symlink_to(PROGRAM)
+    (tmp_path / "join-token").write_text("of-no-token")
+    first = Pod(tmp_path, 0)
+    first.create_file.touch()
+    with first:
+        first.succeed("PUT", "/v1/kv/a", b"1")
+        yield first
+
+
+def test_a_pod_answers_to_all_names_that_the_manifests_create(pod):
+    services = [each["metadata"]["name"] for each in MANIFESTS if each["kind"] == "Service"]
+    names = [*services, f"{pod.name}.{STATEFUL_SET['spec']['serviceName']}"]
+    domains = ["", ".default", ".default.svc", ".default.svc.cluster.local"]
+    hosts = [pod.name] + [name + domain for name in names for domain in domains]
+    for host in [*hosts, "other.default.svc"]:
+        response = pod.send("GET", "/v1/kv/a", headers={"Host": f"{host}:7171"})
+        assert response.status == (200 if host in hosts else 421), host
+
+
+def test_a_held_pod_leaves_its_store_to_commands(pod):
+    pod.stop()
+    pod.additions = {"HELD_PODS": "martlet-1,martlet-0"}
+    pod.launch()
+    until(lambda: "martlet-hold keeps" in pod.log.read_text(), "the hold")
+    commands = [
+        ["martlet", "recover", "--data-dir", pod.data, "--describe"],
+        CONTAINER["lifecycle"]["preStop"]["exec"]["command"],
+    ]
+    for words in commands:
+        subprocess.run(words, env=pod.variables, check=True, timeout=WAIT_SECONDS)
+    pod.stop()
+
+    pod.additions = {"HELD_PODS": "martlet-00,other-martlet-0"}
+    pod.start()
+    assert pod.send("GET", "/v1/kv/a").text == "1"
+
+
+def test_a_pod_with_a_key_converts_its_store_once(pod, tmp_path):
+    (key := tmp_path / "store.key").touch(0o600)
+    key.write_text("1" * 64)
+    pod.additions = {"MARTLET_ENCRYPTION_KEY_FILE": str(key)}
+    pod.stop()
+    # The first conversion seems to fail after it has written DATA_KEYS.
+    (program := tmp_path / "bin/martlet").unlink()
+    program.write_text(f'#!/bin/sh\n"{PROGRAM}" "$@" >/dev/null; exit 74\n')
+    program.chmod(0o755)
+    pod.launch()
+    assert pod.process.wait(WAIT_SECONDS) == 74
+    program.unlink()
+    program.symlink_to(PROGRAM)
+    for _ in range(2):
+        pod.start()
+        assert pod.get("/v1/status")["store"]["encryption_key_id"]
+        assert pod.send("GET", "/v1/kv/a").text == "1"
+        pod.stop()
+    assert pod.log.read_text().count("is encrypted under the key") == 1
 
 
 def test_a_pod_creates_a_cluster_only_on_request(cluster, tmp_path):
