@@ -4,7 +4,7 @@
     test-watch-long test-access-long test-backup-long test-engines test-python-engines \
     test-postgres-engines test-dist test-postgres-versions test-postgres-version \
     test-transactions-long test-operations-long test-swift-package test-encrypted test-distance \
-    test-guest
+    test-guest test-kubernetes
 
 SIM := .build/release/martlet-sim
 # Runs a script of the Python suites.
@@ -131,6 +131,18 @@ test-guest: $(if $(MARTLET_EXTENSION),,postgres)
 test-guest: setup-test $(BUILT_PROGRAM) ## as root: systemd, Docker and losses of power, under QEMU
 	@make/packages debootstrap qemu-system-x86 qemu-utils e2fsprogs cpio libeatmydata1
 	$(call pytest,.venv,guest,long) --numprocesses $(GUESTS) --dist loadfile -rfEs --durations 10
+
+KUBERNETES := .build/kubernetes
+
+$(KUBERNETES)/created:
+	@command -v micromamba >/dev/null || \
+	    { echo "Install micromamba, which fetches conda-forge's Kubernetes." >&2; exit 1; }
+	micromamba create --quiet --yes --prefix '$(abspath $(@D))' --override-channels \
+	    --channel conda-forge etcd kubernetes-server=1.34 kubernetes-client=1.34
+	touch $@
+
+test-kubernetes: setup-test $(KUBERNETES)/created $(BUILT_PROGRAM) ## as root: drains, procedures
+	$(call pytest,.venv,kubernetes,long) -rfEs
 
 test-engines: test-python-engines test-postgres-engines ## TPC-H, Django, JDBC and more
 
