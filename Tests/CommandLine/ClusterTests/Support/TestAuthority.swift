@@ -13,6 +13,7 @@ struct TestAuthority {
         try shell(
             """
             openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 100 \
+              -addext keyUsage=critical,keyCertSign \
               -subj /CN=\(name) -keyout \(name).key -out \(name).crt
             """)
     }

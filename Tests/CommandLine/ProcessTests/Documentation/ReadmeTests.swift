@@ -130,6 +130,7 @@ import Testing
         #expect(Self.matches("{\"etag\":\"12\"}\n", "{\"etag\":\"…\"}"))
         #expect(Self.matches("abc", "…"))
         #expect(Self.matches("", ""))
+        #expect(Self.matches("etag: 1\r\n\r\nx", "etag: …\n\nx"))
         #expect(!Self.matches("{\"etag\":\"12\"}", "{\"tag\":\"…\"}"))
         #expect(!Self.matches("axb.", "a…b"))
         #expect(!Self.matches("xab", "a…b"))
@@ -163,7 +164,8 @@ import Testing
 
     private static func matches(_ said: String, _ pattern: String) -> Bool {
         let parts = pattern.split(separator: "…", omittingEmptySubsequences: false)
-        var rest = said[...]
+        // curl prints header fields with their CR LF.
+        var rest = said.replacing("\r\n", with: "\n")[...]
         while rest.last == "\n" { rest.removeLast() }
         guard parts.count > 1, let first = parts.first, let last = parts.last else {
             return rest == pattern

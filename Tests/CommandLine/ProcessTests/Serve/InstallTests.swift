@@ -54,7 +54,7 @@ import Testing
                 "DPKG_DEB_COMPRESSOR_TYPE=none \(Self.make) deb DEB='\(file)' >/dev/null",
                 in: folder)
             let control = try Tool.system("dpkg-deb", package: "dpkg", "-f", file, "Depends").run()
-            for library in ["libc6", "libnghttp2-14", "librocksdb", "libssl3", "zlib1g"] {
+            for library in ["libc6", "libssl3", "libcurl4"] {
                 #expect(control.text.contains(library), "\(control.text)")
             }
             let list = try Tool.system("dpkg-deb", package: "dpkg", "-c", file).run().text
