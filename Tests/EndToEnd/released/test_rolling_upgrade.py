@@ -85,3 +85,59 @@ def test_nodes_are_upgraded_and_can_return_until_the_upgrade_is_finished(load: L
     last.program = PREVIOUS
     refusal = subprocess.run(last.command(), capture_output=True, timeout=WAIT_SECONDS)
     assert b"data_newer_format" in refusal.stderr
+
+
+@pytest.fixture
+def previous(tmp_path: Path) -> Iterator[Cluster]:
+    """Three idle stores of the previous release. Further nodes run this program."""
+    with Cluster(replicas=3, options=OPTIONS, folder=tmp_path) as cluster:
+        cluster.program = PREVIOUS
+        cluster.create(3)
+        cluster.program = PROGRAM
+        cluster.succeed("PUT", "/v1/kv/post", {"tags": ["a", "b"]})
+        yield cluster
+
+
+def expect_the_end_of_the_upgrade(cluster: Cluster) -> None:
+    node = cluster.serving()[0]
+    cluster.until(lambda: node.send(*NEW_REQUEST).status == 200, "the new request")
+    assert node.get("/v1/kv/post") == {"tags": ["b"]}
+
+
+def test_a_dead_store_holds_the_upgrade_until_it_is_removed(previous: Cluster) -> None:
+    dead, *others = previous
+    dead.kill()
+    for node in others:
+        node.stop()
+        node.program = PROGRAM
+        previous.start([node])
+    previous.add(1)
+    assert others[0].send(*NEW_REQUEST).code == "store_outdated"
+    previous.command("stores", "--remove", dead.id, "--yes")
+    expect_the_end_of_the_upgrade(previous)
+
+
+def test_new_stores_replace_the_old_ones(previous: Cluster) -> None:
+    for node in list(previous):
+        previous.add(1)
+        previous.wait_until_settled()
+        node.is_serving = False
+        previous.command("stores", "--remove", node.id, "--yes")
+        node.stop()
+        previous.nodes.remove(node)
+    expect_the_end_of_the_upgrade(previous)
+
+
+def test_the_previous_program_cannot_join_an_upgraded_cluster(tmp_path: Path) -> None:
+    with Cluster(1, folder=tmp_path) as cluster:
+        late = cluster.new_node()
+        late.program = PREVIOUS
+        late.launch()
+        advice = "Restart that node with the version of the other nodes"
+        cluster.until(lambda: advice in late.log.read_text(), "the refusal")
+        cluster.succeed("PUT", "/v1/kv/post", {"tags": ["a", "b"]})
+        late.stop()
+        late.program = PROGRAM
+        cluster.start([late])
+        cluster.until(lambda: late.send(*NEW_REQUEST).status == 200, "the new request")
+        assert len(cluster.stores()) == 2
