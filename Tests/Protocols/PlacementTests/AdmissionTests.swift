@@ -23,15 +23,13 @@ import Testing
         #expect(cluster.director.allowsSplit(of: .first))
     }
 
-    @Test func theFoundersSettingsAreStoredBeforeTheFirstJoin() {
-        let cluster = FakeCluster(members: 1, founding: 5)
-        cluster.holdsWrites = true
+    // The first join does not ask the director.
+    @Test func theFoundersSettingsAreStoredWhenThereIsASecondStore() {
+        let cluster = FakeCluster(members: 2, founding: 7)
         cluster.elect()
-        #expect(cluster.writeCount == 0)
-        #expect(cluster.ask(join, number: 70) == nil)
-        cluster.finishWrite()
-        #expect(cluster.answers(to: 70) == [.notActive])
-        #expect(cluster.state?.settings.replicas == 5)
+        #expect(cluster.state?.settings.replicas == 7)
+        #expect(cluster.state?.upgrade == Upgrade(finished: .current))
+        #expect(cluster.ask(join) == .notActive && cluster.writeCount == 1)
         #expect(!cluster.director.isActive && cluster.director.nextDeadline == .distantFuture)
     }
 

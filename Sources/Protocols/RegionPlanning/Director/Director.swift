@@ -144,6 +144,7 @@ package struct Director: Sendable {
 
     /// Makes the changes of the state that need no request.
     private mutating func updateState(_ surroundings: Surroundings) throws(StorageError) {
+        if surroundings.system.everyone.count > 1 { ledger.storeFounding() }
         let rules = SettingRules(state: ledger.draft, surroundings: surroundings)
         if let upgrade = rules.nextUpgrade(isHeld: options.holdsUpgrade, raised: raisedStores) {
             ledger.change { $0.upgrade = upgrade }
@@ -286,7 +287,6 @@ extension Director {
         let replicas = ledger.draft.settings.replicas
         switch request {
         case .join(let address, let nonce):
-            ledger.storeFounding()
             guard activation.isNeeded(byJoinAt: address, nonce: nonce, replicas: replicas)
             else { return .notActive }
         case .move(_, _, let store), .setEmptying(let store, true):

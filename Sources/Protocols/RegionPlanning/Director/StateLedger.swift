@@ -39,7 +39,7 @@ struct StateLedger: Sendable {
         isChanged = true
     }
 
-    /// Stores the founder's settings, so that later leaders have them too.
+    /// Stores the founder's settings and its level, which the other stores learn only from here.
     mutating func storeFounding() {
         if isFounding, writing == nil { isChanged = true }
     }
