@@ -179,7 +179,7 @@ package struct History: Sendable {
 }
 
 package enum CheckerName: String, CaseIterable, Hashable, Sendable {
-    case linearizability, order, durability, staleReads
+    case linearizability, order, durability, staleReads, viewRecords
     case atomicity, expiry, scans, counts, answers, bounds, liveness
     case readsAtVersion, electionSafety, logMatching, leaderCompleteness, stateMachineSafety,
         replicasEqual

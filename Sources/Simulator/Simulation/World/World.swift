@@ -195,6 +195,7 @@ package final class World {
         checkNothingIsLeft()
         checkConverged()
         checkIndexes()
+        for node in nodes { report(Violation(.viewRecords, node.disk.records.fault)) }
         violations += checkHistory() + checkVersions()
     }
 
