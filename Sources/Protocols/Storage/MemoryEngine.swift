@@ -67,7 +67,7 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
             throw error
         }
         if let runs, DeletedRuns.isChanged(by: batch) { runs.note(batch) }
-        records?.changing(batch) {}
+        records?.changing(batch) { true }
         live.apply(batch)
         guard sync else {
             unsynced.append(batch)
@@ -127,7 +127,7 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
     private func reopen(survivors: Int) {
         for batch in unsynced.prefix(survivors) { durable.apply(batch) }
         runs?.note(nil)
-        records?.changing(nil) {}
+        records?.changingAll {}
         live = durable
         unsynced.removeAll()
         fault = nil

@@ -3,14 +3,16 @@
 /// RocksDB searches its memtables along linked lists, which took a quarter of the time of a small
 /// GET. RocksDB's own row cache contains only records from tables. This cache precedes both.
 ///
-/// **An entry is always the newest record.** A write removes its keys from the cache before the
-/// engine receives it. History of the error that this prevents: (1) a scan returns a new value,
-/// because the engine has it, (2) a later point read returns the old value from the cache.
+/// **An entry is always the newest record.** A write replaces or removes the entries of its keys
+/// before the engine receives it. History of the error that this prevents: (1) a scan returns a new
+/// value, because the engine has it, (2) a later point read returns the old value from the cache.
+/// A write adds no entry, so neither a bulk load nor the writes of a follower displace any.
 ///
 /// **A read gets exactly the record of its view.** Writes are numbered, and a read has the *state*
 /// of the last write that had ended before its view was taken. It neither uses nor caches a record
 /// that a later write may have changed. History: (1) a view is taken, (2) the safe point is raised,
 /// and another read caches it, (3) the first view reports a safe point that it does not have.
+/// A replaced entry has the state of its write, so no read uses it before the engine has it too.
 package import Base
 
 /// The `RecordTable`s of an engine, which its views share.
@@ -30,19 +32,30 @@ package protocol RecordCache: AnyObject, Sendable {
     /// Precedes each write of the engine.
     /// - Parameter batch: nil for a write that may change any key.
     func beginWrite(_ batch: WriteBatch?)
-    func endWrite()
+
+    /// - Parameter refused: the batch of `beginWrite`, if the engine has not taken it.
+    func endWrite(refused: WriteBatch?)
 }
 
 extension RecordCache {
-    /// Runs `write`, which passes the batch to the engine.
-    /// - Parameter batch: nil for a write that may change any key.
-    package func changing<Result, Failure>(
-        _ batch: WriteBatch?, _ write: () throws(Failure) -> Result
-    ) throws(Failure) -> Result {
-        let hasRanges = batch?.operations.contains { $0.kind == .deleteRange }
-        beginWrite(hasRanges == false ? batch : nil)
-        defer { endWrite() }
-        return try write()
+    /// Runs `write`, which passes the batch to the engine, and returns whether that has taken it.
+    @discardableResult
+    package func changing<Failure>(
+        _ batch: WriteBatch, _ write: () throws(Failure) -> Bool
+    ) throws(Failure) -> Bool {
+        let known = batch.operations.contains { $0.kind == .deleteRange } ? nil : batch
+        var isTaken = false
+        beginWrite(known)
+        defer { endWrite(refused: isTaken ? nil : known) }
+        isTaken = try write()
+        return isTaken
+    }
+
+    /// The same for a write that may change any key.
+    package func changingAll<Failure>(_ write: () throws(Failure) -> Void) throws(Failure) {
+        beginWrite(nil)
+        defer { endWrite(refused: nil) }
+        try write()
     }
 
     /// Returns the cached record of a key, or the result of `search`.

@@ -13,19 +13,8 @@ package struct RecordName {
         hash = Self.hash(isGroup ? key : VersionGroup.shared(by: key))
     }
 
-    /// Visits the hash of each record that a batch without range deletions changes.
-    // Hot path: every write.
-    package static func forEachHash(in batch: WriteBatch, _ visit: (UInt64) -> Void) {
-        batch.arena.withUnsafeBytes { arena in
-            for operation in batch.operations where operation.family == .raw {
-                let key = UnsafeRawBufferPointer(rebasing: arena[operation.key])
-                visit(hash(VersionGroup.shared(by: key)))
-            }
-        }
-    }
-
     /// Deliberate collisions only displace each other's entries.
-    private static func hash(_ key: UnsafeRawBufferPointer) -> UInt64 {
+    fileprivate static func hash(_ key: UnsafeRawBufferPointer) -> UInt64 {
         let factor: UInt64 = 0x9E37_79B9_7F4A_7C15
         var hash = UInt64(truncatingIfNeeded: key.count)
         var offset = 0
@@ -42,7 +31,31 @@ package struct RecordName {
     }
 }
 
-/// Entries are replaced by the clock algorithm.
+/// One operation of a write. Its bytes are valid only during `forEach`.
+package struct RecordChange {
+    package let key: UnsafeRawBufferPointer
+    /// nil for a deletion.
+    package let record: UnsafeRawBufferPointer?
+    /// That of the `RecordName` which it concerns.
+    package let hash: UInt64
+
+    /// Visits the changes of a batch without range deletions, in their order.
+    // Hot path: every write.
+    package static func forEach(in batch: WriteBatch, _ visit: (RecordChange) -> Void) {
+        batch.arena.withUnsafeBytes { arena in
+            for operation in batch.operations where operation.family == .raw {
+                let key = UnsafeRawBufferPointer(rebasing: arena[operation.key])
+                let value = UnsafeRawBufferPointer(rebasing: arena[operation.value])
+                visit(
+                    RecordChange(
+                        key: key, record: operation.kind == .put ? value : nil,
+                        hash: RecordName.hash(VersionGroup.shared(by: key))))
+            }
+        }
+    }
+}
+
+/// Entries are displaced by the clock algorithm.
 package struct RecordTable: Sendable {
     private struct Entry {
         var hash: UInt64
@@ -111,20 +124,46 @@ package struct RecordTable: Sendable {
         entryBytes += entry.byteCount
         entries.append(entry)
         placeCount = max(placeCount, entries.count)
+        makeRoom()
+    }
+
+    /// Follows an operation of a write that has not reached the engine.
+    /// - Parameter states: that after the last write of unknown keys, and that after this one.
+    package mutating func follow(
+        _ change: RecordChange, in states: (oldest: UInt64, written: UInt64)
+    ) {
+        writtenAt = states.written
+        guard !entries.isEmpty, let place = places[change.hash] else { return }
+        let isGroup = entries[place].isGroup
+        let name = isGroup ? VersionGroup.shared(by: change.key) : change.key
+        guard states.oldest <= entries[place].since, isGroup == (name.count < change.key.count),
+            entries[place].key.withUnsafeBytes({ compareBytes($0, name) == 0 })
+        else { return remove(change.hash) }
+        if isGroup, let newest = entries[place].record?.withUnsafeBytes(VersionGroup.number) {
+            // The cleanup deletes older versions, and a commit is written behind its intent.
+            guard VersionGroup.number(of: change.key) <= newest else { return }
+        }
+        // The next record of a group is unknown, and a missing raw key is not worth an entry.
+        guard let record = change.record,
+            change.key.count + record.count <= Limits.cachedRecordBytes
+        else { return remove(change.hash) }
+        entryBytes -= entries[place].byteCount
+        entries[place].record =
+            isGroup ? VersionGroup.joined(record, withOrderOf: change.key) : Bytes(record)
+        entries[place].since = states.written
+        entryBytes += entries[place].byteCount
+        makeRoom()
+    }
+
+    private mutating func makeRoom() {
         while byteCount > byteLimit, !entries.isEmpty {
             hand = (hand + 1) % entries.count
             if !exchange(&entries[hand].isUsed, with: false) { remove(entries[hand].hash) }
         }
     }
 
-    /// - Parameter state: that after the write, which has not begun.
-    package mutating func noteWrite(of hash: UInt64, endingIn state: UInt64) {
-        writtenAt = state
-        remove(hash)
-    }
-
     /// The last entry takes the free place, so a new one gets behind the hand.
-    private mutating func remove(_ hash: UInt64) {
+    package mutating func remove(_ hash: UInt64) {
         guard !entries.isEmpty, let place = places.removeValue(forKey: hash) else { return }
         entries.swapAt(place, entries.count - 1)
         entryBytes -= entries.removeLast().byteCount

@@ -123,7 +123,7 @@ extension RocksEngine {
     func changingTables(_ call: (UnsafeMutablePointer<ErrorText>) -> Void) throws(StorageError) {
         try excludingWrites { () throws(StorageError) in
             try runs.changing(nil) { () throws(StorageError) in
-                try records.changing(nil) { () throws(StorageError) in try calling(call) }
+                try records.changingAll { () throws(StorageError) in try calling(call) }
             }
         }
     }

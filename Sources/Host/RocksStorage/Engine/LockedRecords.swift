@@ -66,12 +66,20 @@ package final class LockedRecords: RecordCache, @unchecked Sendable {
         guard let batch else {
             return allWrittenAt.store(before + 2, ordering: .sequentiallyConsistent)
         }
-        RecordName.forEachHash(in: batch) { hash in
-            table(of: hash).pointee.withLock { $0.noteWrite(of: hash, endingIn: before + 2) }
+        let states = (allWrittenAt.load(ordering: .acquiring), before + 2)
+        RecordChange.forEach(in: batch) { change in
+            table(of: change.hash).pointee.withLock { $0.follow(change, in: states) }
         }
     }
 
-    package func endWrite() { state.wrappingAdd(1, ordering: .releasing) }
+    package func endWrite(refused: WriteBatch?) {
+        if let refused {
+            RecordChange.forEach(in: refused) { change in
+                table(of: change.hash).pointee.withLock { $0.remove(change.hash) }
+            }
+        }
+        state.wrappingAdd(1, ordering: .releasing)
+    }
 
     private func table(of hash: UInt64) -> UnsafeMutablePointer<Mutex<RecordTable>> {
         tables + Int(truncatingIfNeeded: hash) & (tableCount - 1)

@@ -127,15 +127,14 @@ package final class RocksEngine: KeyValueEngine, @unchecked Sendable {
         try fill(writer.batch, from: batch)
         space.note(batch)
         let (target, writeOptions) = (writer.batch, writer.unhindered)
-        let text = try changing(batch) { () throws(StorageError) -> ErrorText in
+        return try changing(batch) { () throws(StorageError) in
             var text: ErrorText = nil
             rocksdb_write(database.pointer, writeOptions, target, &text)
-            return text
-        }
-        guard let text else { return true }
-        switch RocksStatus(consuming: text) {
-        case .incomplete: return false
-        case .error(let error): throw error
+            guard let text else { return true }
+            switch RocksStatus(consuming: text) {
+            case .incomplete: return false
+            case .error(let error): throw error
+            }
         }
     }
 
@@ -187,16 +186,17 @@ package final class RocksEngine: KeyValueEngine, @unchecked Sendable {
         try fill(target, from: batch)
         space.note(batch)
         let writeOptions = writer.options
-        try changing(batch) { () throws(StorageError) in
+        _ = try changing(batch) { () throws(StorageError) in
             try calling { rocksdb_write(database.pointer, writeOptions, target, $0) }
+            return true
         }
         if sync { try flush() }
     }
 
-    /// Tells the caches of a batch while `write` passes it to RocksDB.
-    private func changing<Result>(
-        _ batch: WriteBatch, _ write: () throws(StorageError) -> Result
-    ) throws(StorageError) -> Result {
+    /// Tells the caches of a batch while `write` passes it to RocksDB, which may decline it.
+    private func changing(
+        _ batch: WriteBatch, _ write: () throws(StorageError) -> Bool
+    ) throws(StorageError) -> Bool {
         try runs.changing(batch) { () throws(StorageError) in try records.changing(batch, write) }
     }
 

@@ -184,7 +184,7 @@ extension RocksEngine {
         rocksdb_writeoptions_disable_WAL(options, 1)
         try fill(batch)
         try excludingWrites { () throws(StorageError) in
-            try records.changing(nil) { () throws(StorageError) in
+            try records.changingAll { () throws(StorageError) in
                 try calling { rocksdb_write(database.pointer, options, batch, $0) }
             }
         }

@@ -20,8 +20,11 @@ final class SimRecords: RecordCache, @unchecked Sendable {
     func beginWrite(_ batch: WriteBatch?) {
         let next = settledState + 1
         guard let batch else { return allWrittenAt = next }
-        RecordName.forEachHash(in: batch) { table.noteWrite(of: $0, endingIn: next) }
+        RecordChange.forEach(in: batch) { table.follow($0, in: (allWrittenAt, next)) }
     }
 
-    func endWrite() { settledState += 1 }
+    func endWrite(refused: WriteBatch?) {
+        if let refused { RecordChange.forEach(in: refused) { table.remove($0.hash) } }
+        settledState += 1
+    }
 }

@@ -34,10 +34,47 @@ import Testing
         #expect(cache.statistics.misses == 1)
     }
 
-    @Test func aWriteTakesItOut() throws {
+    /// The cached record of a key or a group; nil if a read has to search.
+    private func cached(_ key: Bytes, isGroup: Bool = false, inView view: UInt64? = nil) throws
+        -> Lookup?
+    {
+        let found = try cache.record(of: key, isGroup: isGroup, inView: view) {
+            () throws(StorageError) in .notCached
+        }
+        return found == .notCached ? nil : found
+    }
+
+    @Test func aWriteReplacesItForLaterViewsOnly() throws {
         _ = try searches(finding: "old")
-        cache.changing(write) {}
-        #expect(try searches())
+        let before = cache.settledState
+        cache.changing(write) { true }
+        #expect(try cached(key) == .found(Bytes("new".utf8)))
+        #expect(try cached(key, inView: before) == nil)
+    }
+
+    @Test func aWriteAddsNoKey() throws {
+        cache.changing(write) { true }
+        #expect(try cached(key) == nil && cache.statistics.byteCount == 0)
+    }
+
+    @Test func aWriteThatTheEngineDeclinesOrFailsLeavesNoRecord() throws {
+        _ = try searches(finding: "old")
+        cache.changing(write) { false }
+        #expect(try searches(finding: "old"))
+        #expect(throws: StorageError.self) {
+            try cache.changing(write) { () throws(StorageError) in throw .full("the disk") }
+        }
+        #expect(try cached(key) == nil)
+    }
+
+    @Test func growingRecordsStayWithinTheLimit() throws {
+        var batch = WriteBatch()
+        for name in (0..<1_000).map({ Bytes("r\($0)".utf8) }) {
+            _ = try cache.record(of: name) { () throws(StorageError) in .found([1]) }
+            batch.put(.raw, Key(name), Bytes(repeating: 1, count: 4_000))
+        }
+        cache.changing(batch) { true }
+        #expect((1 << 19...1 << 20).contains(cache.statistics.byteCount))
     }
 
     /// RocksDB may have the new value by then, and another read may have shown it.
@@ -51,43 +88,59 @@ import Testing
                     return .found(Bytes("old".utf8))
                 }
             }
+            return true
         }
         #expect(isSearched == [true, true])
-        #expect(try searches())
+        #expect(try cached(key) == .found(Bytes("new".utf8)))
     }
 
     @Test func whatWasSearchedBeforeAWriteIsNotKept() throws {
         for changesAll in [false, true] {
             _ = try cache.record(of: key) { () throws(StorageError) in
                 if changesAll {
-                    cache.changing(nil) {}
+                    cache.changingAll {}
                 } else {
-                    cache.changing(write) {}
+                    cache.changing(write) { true }
                 }
                 return .found(Bytes("old".utf8))
             }
-            #expect(try searches())
-            cache.changing(write) {}
+            #expect(try cached(key) == nil)
         }
     }
 
-    /// The newest version of a key is cached under the common prefix of its versions.
-    @Test func aNewVersionTakesOutTheNewestOne() throws {
+    /// The cache has the record with the order 5. Lower orders are newer, and 0 is an intent.
+    @Test(arguments: [
+        (["+4"], 4), (["+3", "+4"], 3), (["+4", "+3"], 3), (["+6"], 5), (["-6"], 5), (["+0"], 0),
+        (["-5"], nil), (["-5", "+6"], nil), (["+0", "+4", "-0"], nil), (["+4", "-5"], 4),
+    ] as [([String], UInt8?)])
+    func onlyTheFirstRecordOfAGroupReplacesItsEntry(changes: [String], newest: UInt8?) throws {
         let group = Bytes([VersionGroup.prefix] + "group".utf8)
-        func searches() throws -> Bool {
-            var hasSearched = false
-            _ = try cache.record(of: group, isGroup: true) { () throws(StorageError) in
-                hasSearched = true
-                return .found(Bytes("old".utf8))
-            }
-            return hasSearched
+        func order(_ number: UInt8) -> Bytes { Bytes(repeating: 0, count: 7) + [number] }
+        _ = try cache.record(of: group, isGroup: true) { () throws(StorageError) in
+            .found([5] + order(5))
         }
-        #expect(try searches())
-        #expect(try !searches())
         var batch = WriteBatch()
-        batch.put(.raw, Key(group + Bytes(repeating: 7, count: 8)), Bytes("new".utf8))
-        cache.changing(batch) {}
-        #expect(try searches())
+        for change in changes {
+            let number = try #require(UInt8(change.dropFirst()))
+            let stored = Key(group + order(number))
+            if change.first == "+" {
+                batch.put(.raw, stored, [number])
+            } else {
+                batch.delete(.raw, stored)
+            }
+        }
+        cache.changing(batch) { true }
+        #expect(try cached(group, isGroup: true) == newest.map { .found([$0] + order($0)) })
+    }
+
+    @Test func aWriteRevivesNoEntryFromBeforeARange() throws {
+        let group = Bytes([VersionGroup.prefix] + "group".utf8)
+        _ = try cache.record(of: group, isGroup: true) { () throws(StorageError) in .missing }
+        cache.changingAll {}
+        var batch = WriteBatch()
+        batch.put(.raw, Key(group + Bytes(repeating: 7, count: 8)), [1])
+        cache.changing(batch) { true }
+        #expect(try cached(group, isGroup: true) == nil)
     }
 
     @Test func aRangeTakesOutEverything() throws {
@@ -96,6 +149,7 @@ import Testing
         batch.deleteRange(.raw, .all)
         try cache.changing(batch) { () throws(StorageError) in
             _ = try cache.record(of: key) { () throws(StorageError) in .found(Bytes("old".utf8)) }
+            return true
         }
         #expect(try searches())
         #expect(try !searches())
@@ -115,7 +169,11 @@ import Testing
 
     /// The view may or may not have a write that was running when it was taken.
     @Test func aViewFromWithinAWriteNeitherUsesNorKeepsItsKey() throws {
-        let state = try cache.changing(write) { () throws(StorageError) in cache.settledState }
+        var state: UInt64 = 0
+        cache.changing(write) {
+            state = cache.settledState
+            return true
+        }
         for _ in 0..<2 {
             let found = try cache.record(of: key, inView: state) { () throws(StorageError) in
                 .missing

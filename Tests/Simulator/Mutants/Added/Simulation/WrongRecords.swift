@@ -22,5 +22,5 @@ final class WrongRecords: RecordCache {
         base.beginWrite(isMissed ? WriteBatch() : batch)
     }
 
-    func endWrite() { base.endWrite() }
+    func endWrite(refused: WriteBatch?) { base.endWrite(refused: refused) }
 }
