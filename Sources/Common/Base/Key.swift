@@ -60,6 +60,7 @@ package struct KeyRange: Hashable, Sendable {
     }
 
     package static let all = KeyRange()
+    package static let empty = KeyRange(end: .least)
 
     package var isEmpty: Bool {
         guard let end else { return false }
@@ -92,6 +93,12 @@ package struct KeyRange: Hashable, Sendable {
         case (let a?, let b?): return KeyRange(start: start, end: min(a, b))
         case (let a, let b): return KeyRange(start: start, end: a ?? b)
         }
+    }
+
+    /// The keys of this range that a scan in that direction reaches after the other range.
+    package func rest(after other: KeyRange, reverse: Bool = false) -> KeyRange {
+        if reverse { return intersection(KeyRange(end: other.start)) }
+        return other.end.map { intersection(KeyRange(start: $0)) } ?? .empty
     }
 }
 

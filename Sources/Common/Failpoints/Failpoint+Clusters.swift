@@ -1,5 +1,5 @@
-/// The failpoints of snapshots, removed replicas, membership changes and the connections between
-/// stores.
+/// The failpoints of snapshots, removed replicas, merges, membership changes and the connections
+/// between stores.
 
 extension Failpoint {
     var snapshotFacts: Facts? {
@@ -77,6 +77,42 @@ extension Failpoint {
             (
                 "erase.step",
                 "before a portion of the keys of no local region is deleted",
+                .thread, [.ioError]
+            )
+        default: nil
+        }
+    }
+
+    var mergeFacts: Facts? {
+        switch self {
+        case .mergeFrozen:
+            (
+                "merge.frozen",
+                "after the regions of a merge are frozen, before the data is flushed",
+                .thread, [.ioError]
+            )
+        case .mergeSecured:
+            (
+                "merge.secured",
+                "after that flush, before the director hears of it",
+                .thread, [.ioError]
+            )
+        case .mergeBegin:
+            (
+                "merge.begin",
+                "after the sources have stopped, before the merged region is written",
+                .thread, [.ioError]
+            )
+        case .mergeWritten:
+            (
+                "merge.written",
+                "after the merged region is written, before the data is flushed",
+                .thread, [.ioError]
+            )
+        case .mergeFlushed:
+            (
+                "merge.flushed",
+                "after that flush, before the logs of the sources are replaced",
                 .thread, [.ioError]
             )
         default: nil

@@ -20,6 +20,7 @@ package enum Failpoint: UInt8, CaseIterable, Hashable, Sendable {
     case snapshotWanted, snapshotRead, snapshotArrived, snapshotWhole, snapshotMarked
     case snapshotCleared, snapshotTakenIn
     case destroyBegin, destroyFlushed, destroyMarked, destroyCleared, destroyDone, eraseStep
+    case mergeFrozen, mergeSecured, mergeBegin, mergeWritten, mergeFlushed
     case joinAsk, joinTaken, changeBegin, changeLog, changeAnswer, leadOffer, drainYield
     case peerConnect, peerAccept, peerSend, peerReceive
     case forwardSend, forwardArrived, forwardReply, forwardAnswered
@@ -47,7 +48,7 @@ package enum Failpoint: UInt8, CaseIterable, Hashable, Sendable {
 
     private var facts: Facts {
         let ofNode = frontFacts ?? unitFacts ?? storeFacts ?? lifeFacts
-        guard let facts = ofNode ?? snapshotFacts ?? removalFacts ?? memberFacts ?? peerFacts else {
+        guard let facts = ofNode ?? snapshotFacts ?? mergeFacts ?? removalFacts ?? memberFacts ?? peerFacts else {
             fatalError("every failpoint is in one of these tables")
         }
         return facts

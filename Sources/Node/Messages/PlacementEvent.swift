@@ -4,7 +4,6 @@ package import Base
 package import Placement
 package import Raft
 package import Replication
-package import Storage
 package import TokenRules
 
 package enum PlacementEvent: Sendable {
@@ -12,8 +11,8 @@ package enum PlacementEvent: Sendable {
     case destroyed(GroupID)
     /// An `erase` has ended.
     case erased(KeyRange)
-    /// A `readPart` has ended, with the result of `MergePart.read`.
-    indirect case partRead(GroupID, MergeMessage?)
+    /// A `secure` has ended, with the result of `MergePart.read`.
+    case secured([MergePart])
     case planted(GroupID)
     /// The estimated sizes of some local regions.
     case measured([GroupID: UInt64])
@@ -47,10 +46,11 @@ package enum PlacementEffect: Sendable {
     /// holding up the applies. Then report `erased`. The next start asks again, so no flush is
     /// needed.
     case erase(KeyRange)
-    /// Call `MergePart.read` on a thread that may wait for the disk, and report `partRead`.
-    case readPart(RegionDescriptor)
-    /// Write the data of a merged region, flush it, and report `planted`. A failure stops the node.
-    indirect case plant(GroupID, WriteBatch)
+    /// Call `MergePart.read` on a thread that may wait for the disk, then flush the data, and
+    /// report `secured`. A failure stops the node.
+    case secure([RegionDescriptor])
+    /// Write `MergeSeed.data`, flush it, and report `planted`. A failure stops the node.
+    indirect case plant(MergeSeed, inheritedBytes: Int)
     /// A newer state of an active cluster. Save it for the next start (`StorePast.cluster`), and
     /// follow its addresses and its rate.
     case keep(ClusterState)

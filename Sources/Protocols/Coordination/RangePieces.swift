@@ -44,13 +44,3 @@ struct RangePieces: Sendable {
     /// Hands out no further piece.
     mutating func stop() { waiting = [] }
 }
-
-extension KeyRange {
-    static let empty = KeyRange(end: .least)
-
-    /// The keys of this range that a scan in that direction reaches after the other range.
-    func rest(after other: KeyRange, reverse: Bool = false) -> KeyRange {
-        if reverse { return intersection(KeyRange(end: other.start)) }
-        return other.end.map { intersection(KeyRange(start: $0)) } ?? .empty
-    }
-}

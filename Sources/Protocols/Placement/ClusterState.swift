@@ -67,7 +67,7 @@ package struct PlacementSettings: Hashable, Sendable {
     package var spreadBy = ["zone", "rack", "host"]
     /// How long a store may be absent before its replicas are replaced.
     package var replaceAfterSeconds: UInt64 = 600
-    /// How long small neighbours have to be without a write before they merge.
+    /// How long neighbours have to be calm before they merge.
     package var mergeAfterSeconds: UInt64 = 600
     /// The rate at which one store sends snapshots.
     package var moveBytesPerSecond: UInt64 = 128 << 20

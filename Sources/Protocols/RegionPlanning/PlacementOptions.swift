@@ -17,11 +17,8 @@ package struct PlacementOptions: Hashable, Sendable {
     package var reportPause = Duration.seconds(1)
     /// The work from which a store may be hot.
     package var busyStoreWork = Limits.busyStoreWork
-    /// The estimated size up to which neighbours merge by themselves. It is far below the size at
-    /// which a region splits, so that a merged one does not.
-    package var mergeBytes = UInt64(Limits.mergeBytes)
-    /// The estimated size above which a merge by hand does not even freeze the regions.
-    package var mergeBytesByHand = UInt64(2 * Limits.mergeBytes)
+    /// `--region-size`
+    package var chosenRegionBytes: UInt64?
     /// The sizes above which a region splits because no move can balance the stores, and because
     /// its snapshots fail.
     package var splitBytesForMove = 2 * Limits.regionBytesMin

@@ -16,6 +16,14 @@ extension Limits {
     package static let regionsPerCapacity: UInt64 = 8
     /// The size up to which neither a small disk nor a failed snapshot splits a region.
     package static let regionBytesMin: UInt64 = 1 << 30
+
+    /// The size above which a region splits without `--region-size`.
+    /// - Parameter leastCapacity: that of the smallest store; 0 if it is unknown.
+    package static func regionBytes(leastCapacity: UInt64) -> UInt64 {
+        guard leastCapacity > 0 else { return regionBytes }
+        return min(max(leastCapacity / regionsPerCapacity, regionBytesMin), regionBytes)
+    }
+
     /// Descriptors in one refusal of a stale route, which keeps the reply small.
     package static let regionsPerRefusal = 16
     /// Regions whose deadlines are handled in one turn: about a millisecond of work.

@@ -6,17 +6,10 @@ package import Storage
 
 extension RocksEngine {
     /// Precedes the tombstone.
-    package func beginDestruction() throws(StorageError) {
+    package func begin(_ destruction: ReplicaDestruction) throws(StorageError) {
         try options.failpoints.check(.destroyBegin)
-        try flushTogether()
+        if destruction.flushes { try flushTogether() }
         try options.failpoints.check(.destroyFlushed)
-    }
-
-    /// Writes the data of a merged region in the place of its destroyed sources.
-    package func plant(_ data: WriteBatch) throws(StorageError) {
-        try write(data, sync: false)
-        // Requests wait for this flush, so it does not wait for a compaction.
-        try flushTogether(mayStall: true)
     }
 
     /// Follows the tombstone. The metadata is deleted last, because it is what makes a start repeat
@@ -26,7 +19,7 @@ extension RocksEngine {
         for span in destruction.spans { try deleteKeys(in: span.range) }
         try options.failpoints.check(.destroyCleared)
         try write(destruction.metadata, sync: false)
-        try flushTogether()
+        if destruction.flushes { try flushTogether() }
         try options.failpoints.check(.destroyDone)
     }
 }

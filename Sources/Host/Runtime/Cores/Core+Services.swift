@@ -84,8 +84,8 @@ extension Core.Services {
             peers.later { $0.stopSnapshots(of: destruction.group) }
             start(.destroy(destruction))
         case .erase(let range): start(.erase(range))
-        case .readPart(let region): start(.readPart(region))
-        case .plant(let group, let data): start(.plant(group, data))
+        case .secure(let regions): start(.secure(regions))
+        case .plant(let seed, let bytes): start(.plant(seed, inheritedBytes: bytes))
         case .keep(let state):
             let before = peers.addresses.cluster.state
             peers.addresses.cluster.keep(state)

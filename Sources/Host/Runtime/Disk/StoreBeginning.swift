@@ -32,7 +32,7 @@ struct StoreBeginning: Sendable {
         logBytesKept.byLeader = min(logBytesKept.byLeader, capacity / Self.logShares.leader)
         logBytesKept.byFollower = min(logBytesKept.byFollower, capacity / Self.logShares.follower)
         placement.labels = settings.labels
-        placement.mergeBytes = min(placement.mergeBytes, UInt64(settings.regionBytes ?? .max) / 4)
+        placement.chosenRegionBytes = settings.regionBytes.map { UInt64($0) }
         placement.founding = try directory.readFounding().map { PlacementSettings(replicas: $0) }
         placement.level = try directory.isFoundedUpgraded() ? .current : .oldest
         placement.holdsUpgrade = settings.holdsUpgrade

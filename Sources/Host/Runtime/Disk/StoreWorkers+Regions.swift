@@ -1,4 +1,4 @@
-/// The changes of a whole region: installing a snapshot, destroying a replica and erasing keys.
+/// The changes of a whole region: snapshots, merges, destructions and erasures.
 ///
 /// They flush and compact, so they run on their own thread while other regions apply their entries.
 /// The region itself writes nothing meanwhile: a replica applies nothing between a snapshot and the
@@ -23,8 +23,8 @@ extension StoreWorkers {
         case finishDestruction(ReplicaDestruction)
         /// The range is that of `PlacementEffect.erase`.
         case erase(KeyRange, KeyErasure? = nil)
-        case readPart(RegionDescriptor)
-        case plant(GroupID, WriteBatch)
+        case secure([RegionDescriptor])
+        case plant(MergeSeed, inheritedBytes: Int)
     }
 
     func start(_ job: RegionJob) {
@@ -34,8 +34,8 @@ extension StoreWorkers {
             case .install(let next): install(next)
             case .destroy(let destruction): begin(destruction)
             case .finishDestruction(let destruction): finish(destruction)
-            case .readPart(let region): readPart(of: region)
-            case .plant(let group, let data): plant(data, of: group)
+            case .secure(let regions): secure(regions)
+            case .plant(let seed, let bytes): plant(seed, inheritedBytes: bytes)
             case .erase(let range, let begun):
                 let ranges = RegionDescriptor.spansOfKeys(in: range).map(\.range)
                 erase(range, begun ?? KeyErasure(of: ranges, in: engine))
@@ -65,7 +65,7 @@ extension StoreWorkers {
     private func begin(_ destruction: ReplicaDestruction) {
         let isDone = attempt { () throws(StorageError) in
             if destruction.group == .first { try cluster.save() }
-            try engine.beginDestruction()
+            try engine.begin(destruction)
         }
         if isDone { append([.destroy(destruction)]) }
     }
@@ -79,17 +79,20 @@ extension StoreWorkers {
         report(0, [.placement(.destroyed(group))])
     }
 
-    private func readPart(of region: RegionDescriptor) {
-        var answer: MergeMessage?
-        let isRead = attempt { () throws(StorageError) in
-            answer = try MergePart.read(region, in: engine.view())
+    private func secure(_ regions: [RegionDescriptor]) {
+        var parts: [MergePart] = []
+        let isDone = attempt { () throws(StorageError) in
+            parts = try MergePart.read(regions, in: engine.view())
+            try engine.secureFreezes()
         }
-        if isRead { report(0, [.placement(.partRead(region.route.region, answer))]) }
+        if isDone { report(0, [.placement(.secured(parts))]) }
     }
 
-    private func plant(_ data: WriteBatch, of group: GroupID) {
-        let isDone = attempt { () throws(StorageError) in try engine.plant(data) }
-        if isDone { report(0, [.placement(.planted(group))]) }
+    private func plant(_ seed: MergeSeed, inheritedBytes: Int) {
+        let isDone = attempt { () throws(StorageError) in
+            try engine.plant(seed.data(in: engine.view(), inheritedBytes: inheritedBytes))
+        }
+        if isDone { report(0, [.placement(.planted(seed.group))]) }
     }
 
     /// Takes one step, so that a snapshot does not wait for a long erasure.

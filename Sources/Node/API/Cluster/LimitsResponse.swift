@@ -108,7 +108,7 @@ extension Limits {
         "query_sorted_cursor_bytes": sortedCursorBytes,
         "ranges_listed": rangesPerRequest,
         "watch_event_bytes": openBytes,
-        "merge_bytes": mergeBytes,
+        "merge_bytes": regionBytes,
         "tokens": tokens,
         "token_table_bytes": tokenTableBytes,
         "token_name_bytes": tokenNameBytes,

@@ -89,8 +89,10 @@ extension Region {
         case .apply(let apply):
             proposals.noteCommitted(through: apply.through, at: now.instant)
             shard.effects.append(.apply(apply))
-            // The child needs a majority of the stores to apply the split.
-            if apply.split != nil { stepReplica(.announceCommit, at: now, on: &shard) }
+            // The child of a split, and a merge, wait until the other stores have applied it too.
+            if apply.split != nil || range.descriptor.isFrozen {
+                stepReplica(.announceCommit, at: now, on: &shard)
+            }
         case .split(let child, let start):
             let new = NewRegion(
                 descriptor: child, start: start, parent: group, clock: time.clock,

@@ -82,7 +82,7 @@ extension Region {
             return reply(request.number, refused, to: request.requester, cost: cost, on: &shard)
         }
         guard request.requester != shard.address else {
-            if request.number != requestOfSplit { expired(outcome, on: &shard) }
+            if request.number != requestOfOwnOrder { expired(outcome, on: &shard) }
             return
         }
         let outcomes = request.commands.map { command -> Outcome in

@@ -193,7 +193,6 @@ struct Region {
         if isServing {
             let count = request.commands.count
             for command in request.commands { placement.record(command, oneOf: count) }
-            if isSplit { use.note(request.commands[0], at: now.instant) }
         }
         if servesItself(request, at: now) {
             for command in request.commands {

@@ -119,7 +119,8 @@ extension Shard {
             refuse(misrouted: request, from: requester, at: now)
         case .changed(let id, let result): state.report(id, result)
         case .swept(let report): continueSweep(after: report, at: now)
-        case .stopped(let group): destroy(group, hasData: directory.contains(group))
+        case .stopped(let group):
+            if !keepsSource(group) { destroy(group, hasData: directory.contains(group)) }
         case .unlocked(let group, let version):
             placement.reporter.note(unlockedBelow: version, in: group)
         case .lookUp(let key): lookUp(key, at: now)

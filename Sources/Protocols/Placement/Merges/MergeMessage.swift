@@ -5,43 +5,46 @@ package import Replication
 package enum MergeMessage: Hashable, Sendable {
     /// From the director to the leader of a region. It is dropped at any other epoch.
     case order(RegionRoute, MergeStep)
-    /// The answer to `ask` or `freeze`, without an obstacle if the region is willing.
+    /// The answer to `ask` without an obstacle: the most thousandths of an event loop that the
+    /// region has needed.
+    case calm(RegionRoute, load: Int)
+    /// The answer to an order, without an obstacle if the region has drained.
     case answer(RegionRoute, MergeObstacle?)
-    /// The answer to `read`.
-    case part(MergePart)
-    /// From the director to each member of a new region, once the merge is committed.
+    /// From the director to each voter: answer when your disk has these freezes.
+    case secure([RegionDescriptor])
+    case secured([MergePart])
+    /// From the director to each voter of a new region, once the merge is committed.
     case seed(MergeSeed)
+    /// The store needs the seed of this region no more.
+    case planted(GroupID)
 }
 
 package enum MergeStep: Hashable, Sendable {
-    /// Would the region freeze? It has to be without a write for so many report pauses. With 0,
-    /// which is for an operator, it holds back new writes instead.
+    /// How much load has the region had within so many report pauses?
     case ask(quietFor: UInt64)
-    case freeze(quietFor: UInt64, term: Term)
-    case read
+    /// Hold back new writes for a while, and answer when the others have ended.
+    case drain
+    /// Drain, and then freeze.
+    case freeze(term: Term)
+    /// Ends a freeze or a drain.
     case thaw
-
-    package var isByHand: Bool {
-        switch self {
-        case .ask(let quietFor), .freeze(let quietFor, _): quietFor == 0
-        case .read, .thaw: false
-        }
-    }
 }
 
 /// Why a region does not merge now. The raw values are sent between stores, and frozen.
 package enum MergeObstacle: UInt64, Hashable, Sendable {
     case inUse = 1
-    case tooLarge, closedKeys, changing, silent, diskFull
+    case closedKeys = 3
+    case changing, silent, diskFull, indexing, elsewhere
 
     package var text: String {
         switch self {
         case .inUse: "is in use"
-        case .tooLarge: "has too much data"
         case .closedKeys: "takes part in a transaction, a range delete or a restore"
         case .changing: "is being moved or split"
         case .silent: "has not answered in time"
         case .diskFull: "is on a full disk"
+        case .indexing: "is building or removing an index"
+        case .elsewhere: "cannot move to the stores of its neighbour now; see martlet moves"
         }
     }
 }

@@ -1,62 +1,45 @@
-/// Everything that a frozen region passes on: its keys with their versions, outcomes and verdicts,
-/// and its own records, but no entries of any index.
+/// A frozen region, as the data of one of its voters has it.
 internal import Base
 package import Raft
 package import Replication
 package import Storage
-internal import Transactions
 
 package struct MergePart: Hashable, Sendable {
     package let region: RegionDescriptor
     /// The last applied entry, which is the freeze or a later one, and the members.
     package let applied: SnapshotIdentity
-    /// Puts to the raw family.
+    /// The size of the key locks that the region hands over.
+    package let lockBytes: Int
+    /// Empty, except in a seed that version 0.6.0 has stored. It then puts the region's keys and
+    /// its own records, but no entries of any index.
     package let content: WriteBatch
 
-    /// Reads the part of a region from the data of its leader. It may wait for the disk.
-    /// - Returns: the answer for the director; nil if the data does not have the freeze yet.
+    package init(
+        _ region: RegionDescriptor, applied: SnapshotIdentity, lockBytes: Int = 0,
+        content: WriteBatch = WriteBatch()
+    ) {
+        (self.region, self.applied) = (region, applied)
+        (self.lockBytes, self.content) = (lockBytes, content)
+    }
+
+    /// Returns the parts of those regions whose freezes the data has. It may wait for the disk.
     package static func read(
-        _ region: RegionDescriptor, in view: any EngineView
-    ) throws(StorageError) -> MergeMessage? {
-        let group = region.route.region
-        let position = try view.get(.meta, AppliedRecord.key(of: group), tier: .disk)
-        guard try RegionDescriptor.stored(of: group, in: view) == region,
-            let applied = try RecoveredReplica.decode(position, group)
-        else { return nil }
-        let records = [
-            TimeRecord.key(of: group), group.records.safePoint, DeletionRecord.key(of: group),
-            RestoreRecord.key(of: group), LockHandover.key(of: group), group.records.sectionsKey,
-        ]
-        let spans = RegionDescriptor.spansOfKeys(in: region.range)
-            .filter { $0.range.start.bytes.first != IndexSection.space }
-        let locks = KeyRange(only: LockHandover.key(of: group))
-        var (content, bytesMax) = (WriteBatch(), Limits.mergeBytes)
-        for range in records.map({ KeyRange(only: $0) }) + spans.map(\.range) {
-            let outcome = try view.scan(.raw, range, reverse: false, tier: .disk) { key, value in
-                let byteCount = key.count + value.count
-                if range == locks { bytesMax += min(byteCount, Limits.lockBytesPerMerge) }
-                guard content.byteCount + byteCount <= bytesMax else { return .stop }
-                content.put(.raw, Key(Bytes(key)), Bytes(value))
-                return .more
+        _ regions: [RegionDescriptor], in view: any EngineView
+    ) throws(StorageError) -> [MergePart] {
+        var parts: [MergePart] = []
+        for region in regions {
+            let group = region.route.region
+            let position = try view.get(.meta, AppliedRecord.key(of: group), tier: .disk)
+            guard try RegionDescriptor.stored(of: group, in: view) == region,
+                let applied = try RecoveredReplica.decode(position, group)
+            else { continue }
+            var lockBytes = 0
+            if case .found(let locks) = try view.get(.raw, LockHandover.key(of: group), tier: .disk) {
+                lockBytes = locks.count
             }
-            guard outcome == .complete else { return .answer(region.route, .tooLarge) }
+            parts.append(MergePart(region, applied: applied.snapshot, lockBytes: lockBytes))
         }
-        return .part(MergePart(region: region, applied: applied.snapshot, content: content))
-    }
-
-    /// One of the region's own records.
-    func record(_ key: Key) -> Lookup {
-        operation(on: key).map { .found(Bytes(content.arena[$0.value])) } ?? .missing
-    }
-
-    /// The bytes of the key locks in the content. They do not count towards `Limits.mergeBytes`.
-    package var lockBytes: Int {
-        let found = operation(on: LockHandover.key(of: region.route.region))
-        return found.map { $0.key.count + $0.value.count } ?? 0
-    }
-
-    private func operation(on key: Key) -> WriteBatch.Operation? {
-        content.operations.first { content.arena[$0.key].elementsEqual(key.bytes) }
+        return parts
     }
 
     /// The part of the content that lies in these spans.
@@ -66,18 +49,5 @@ package struct MergePart: Hashable, Sendable {
             return spans.contains { $0.range.contains(key) }
         }
         return WriteBatch(operations: operations, arena: content.arena)
-    }
-
-    /// The highest version of a key.
-    var newestVersion: Timestamp {
-        var newest = Timestamp.zero
-        for operation in content.operations {
-            let key = content.arena[operation.key]
-            guard key.first == VersionedSpace.prefix else { continue }
-            var inverted: UInt64 = 0
-            for byte in key.suffix(8) { inverted = inverted << 8 | UInt64(byte) }
-            newest = max(newest, Timestamp(rawValue: ~inverted))
-        }
-        return newest
     }
 }

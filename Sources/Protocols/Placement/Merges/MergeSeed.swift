@@ -1,9 +1,9 @@
-/// The beginning of a merged region: the parts of its sources, and its members. Region 1 keeps it
-/// from the decision until the new region has a leader. Each member computes the same data from it.
+/// The beginning of a merged region: its sources and its members. Region 1 keeps it from the
+/// decision until the stores have planted it. Each computes the same data from its frozen sources.
 ///
 /// This is the complete list of what the new region inherits:
 ///
-///     keys, versions, outcomes   all; no source has a prewrite, an intent or closed keys
+///     keys, versions, outcomes   stay where they are; no source has a lock or closed keys
 ///     key locks                  those that the sources have handed over, with their queues
 ///     epoch                      above those of all sources, so that maps replace them
 ///     log position               above those of all sources, so raw versions keep rising
@@ -12,8 +12,8 @@
 ///     border marks               those of the two outer borders
 ///     restores                   the unreadable versions of all, and the last attempt that opened
 ///     expiry index               a backlog, from which its leader builds the index anew
-///     declared indexes           one empty section for each, and the highest revision
-///     change index               a mark above all commits, below which watches scan
+///     declared indexes           all sections with their entries, and the highest revision
+///     change index               the newest records of each source, and a mark below them
 internal import Base
 package import Raft
 package import Replication
@@ -25,10 +25,18 @@ package struct MergeSeed: Hashable, Sendable {
     package let membership: Membership
     /// At least two neighbours, in the order of their keys.
     package let parts: [MergePart]
+    /// The stores that have confirmed all freezes: a majority of the voters, in ascending order.
+    package let holders: [StoreID]
 
-    package init(group: GroupID, membership: Membership, parts: [MergePart]) {
-        (self.group, self.membership, self.parts) = (group, membership, parts)
+    package init(group: GroupID, membership: Membership, parts: [MergePart], holders: [StoreID]) {
+        (self.group, self.membership, self.parts, self.holders) = (
+            group, membership, parts, holders
+        )
     }
+
+    /// Whether version 0.6.0 has stored this seed. Its parts then replace the sources, which the
+    /// stores may have destroyed.
+    package var hasKeys: Bool { holders.isEmpty }
 
     package var region: RegionDescriptor {
         let epoch = parts.map(\.region.route.epoch).reduce(0, max) + 1
@@ -41,8 +49,6 @@ package struct MergeSeed: Hashable, Sendable {
 
     package var sources: [GroupID] { parts.map(\.region.route.region) }
 
-    package var byteCount: Int { parts.reduce(0) { $0 + $1.content.byteCount } }
-
     /// Where the log begins.
     package func start() -> SnapshotIdentity {
         let positions = parts.map(\.applied.position)
@@ -52,32 +58,55 @@ package struct MergeSeed: Hashable, Sendable {
         return SnapshotIdentity(position: position, membership: membership)
     }
 
-    /// The data of the new region, as one atomic write. Its position is marked like an installed
-    /// snapshot, because the data reaches the disk before the log does.
-    package func data() throws(StorageError) -> WriteBatch {
+    /// One atomic write that dissolves the sources, and gives their keys to the new region. Its
+    /// position is marked like an installed snapshot, because it reaches the disk before the log.
+    /// - Parameters:
+    ///   - local: the data of a store whose sources have stopped at their freezes.
+    ///   - inheritedBytes: of the change index of each source.
+    package func data(
+        in local: any EngineView, inheritedBytes: Int
+    ) throws(StorageError) -> WriteBatch {
         var batch = region.command
         let position = AppliedRecord(group: group, snapshot: start()).encoded
         batch.put(.meta, AppliedRecord.key(of: group), position)
         batch.put(.meta, AppliedRecord.stagedKey(of: group), position)
-        for part in parts {
-            // The keys of users, and the outcomes and verdicts that are anchored at them.
-            batch.append(part.content(in: RegionDescriptor.spansOfKeys(in: part.region.range)))
+        let view = hasKeys ? try unpack(into: &batch) : local
+        for part in parts where !hasKeys { batch.append(part.region.dissolved.command) }
+        try addTime(from: view, to: &batch)
+        try addMarks(from: view, to: &batch)
+        try addRestores(from: view, to: &batch)
+        if let locks = try LockHandover.joined(records(LockHandover.key(of:), in: view)) {
+            batch.put(.raw, LockHandover.key(of: group), locks)
         }
-        try addTime(to: &batch)
-        try addMarks(to: &batch)
-        try addRestores(to: &batch)
-        try addKeyLocks(to: &batch)
-        if !region.versionedRange.isEmpty { try addVersionRecords(to: &batch) }
+        guard !region.versionedRange.isEmpty else { return batch }
+        ExpiryIndex.addBacklog(region.versionedRange, of: group.records, to: &batch)
+        try addSections(from: view, to: &batch)
+        try addHistory(from: view, inheritedBytes: inheritedBytes, to: &batch)
         return batch
     }
 
-    private func records(_ key: (GroupID) -> Key) -> [Lookup] {
-        parts.map { $0.record(key($0.region.route.region)) }
+    /// Adds the keys of the parts, and returns all their content.
+    private func unpack(into batch: inout WriteBatch) throws(StorageError) -> any EngineView {
+        let engine = MemoryEngine()
+        for part in parts {
+            batch.append(part.content(in: RegionDescriptor.spansOfKeys(in: part.region.range)))
+            try engine.write(part.content, sync: false)
+        }
+        return engine.view()
     }
 
-    private func addTime(to batch: inout WriteBatch) throws(StorageError) {
+    private func records(
+        _ key: (GroupID) -> Key, in view: any EngineView
+    ) throws(StorageError) -> [Lookup] {
+        try sources.map { source throws(StorageError) in
+            try view.get(.raw, key(source), tier: .disk)
+        }
+    }
+
+    private func addTime(from view: any EngineView, to batch: inout WriteBatch) throws(StorageError)
+    {
         var joined = TimeRecord()
-        for found in records(TimeRecord.key(of:)) {
+        for found in try records(TimeRecord.key(of:), in: view) {
             let time = try TimeRecord(found) ?? TimeRecord()
             joined.expired = max(joined.expired, time.expired)
             joined.lastExpiry = max(joined.lastExpiry, time.lastExpiry)
@@ -86,9 +115,11 @@ package struct MergeSeed: Hashable, Sendable {
         batch.put(.raw, TimeRecord.key(of: group), joined.encoded)
     }
 
-    private func addMarks(to batch: inout WriteBatch) throws(StorageError) {
+    private func addMarks(
+        from view: any EngineView, to batch: inout WriteBatch
+    ) throws(StorageError) {
         var joined = DeletionRecord()
-        for (place, found) in records(DeletionRecord.key(of:)).enumerated() {
+        for (place, found) in try records(DeletionRecord.key(of:), in: view).enumerated() {
             guard case .found(let bytes) = found else { continue }
             do throws(DecodeError) {
                 let marks = try DeletionRecord(decoding: bytes).marks
@@ -101,33 +132,56 @@ package struct MergeSeed: Hashable, Sendable {
         batch.put(.raw, DeletionRecord.key(of: group), joined.encoded)
     }
 
-    private func addRestores(to batch: inout WriteBatch) throws(StorageError) {
+    private func addRestores(
+        from view: any EngineView, to batch: inout WriteBatch
+    ) throws(StorageError) {
         var joined = RestoreRecord()
-        for found in records(RestoreRecord.key(of:)) { joined.join(try RestoreRecord(found)) }
+        for found in try records(RestoreRecord.key(of:), in: view) {
+            joined.join(try RestoreRecord(found))
+        }
         if joined != RestoreRecord() {
             batch.put(.raw, RestoreRecord.key(of: group), joined.encoded)
         }
     }
 
-    private func addKeyLocks(to batch: inout WriteBatch) throws(StorageError) {
-        guard let joined = try LockHandover.joined(records(LockHandover.key(of:))) else { return }
-        batch.put(.raw, LockHandover.key(of: group), joined)
+    private func addSections(
+        from view: any EngineView, to batch: inout WriteBatch
+    ) throws(StorageError) {
+        var old: [(sections: IndexSections, keys: KeyRange)] = []
+        for (part, found) in zip(parts, try records(\.records.sectionsKey, in: view)) {
+            old.append((try IndexSections(found), part.region.versionedRange))
+        }
+        let new = IndexSections(merging: old, keys: region.versionedRange, hasEntries: !hasKeys)
+        if new != IndexSections() { new.store(in: group.records, into: &batch) }
     }
 
-    private func addVersionRecords(to batch: inout WriteBatch) throws(StorageError) {
+    /// Adds the safe point and the change index.
+    private func addHistory(
+        from view: any EngineView, inheritedBytes: Int, to batch: inout WriteBatch
+    ) throws(StorageError) {
         var safePoint = Timestamp.zero
-        for found in records(\.records.safePoint) {
+        for found in try records(\.records.safePoint, in: view) {
             safePoint = max(safePoint, try SafePoint.read(found) ?? .zero)
         }
         batch.put(.raw, group.records.safePoint, SafePoint.encode(safePoint))
-        ExpiryIndex.addBacklog(region.versionedRange, of: group.records, to: &batch)
-        var sources: [(sections: IndexSections, keys: KeyRange)] = []
-        for (part, found) in zip(parts, records(\.records.sectionsKey)) {
-            sources.append((try IndexSections(found), part.region.versionedRange))
+        var mark = safePoint
+        for part in parts {
+            var changes = ChangeIndex.Inheritance(of: part.region.versionedRange, by: group.records)
+            try changes.addStored(
+                of: part.region.route.region.records, above: safePoint, byteLimit: inheritedBytes,
+                in: view)
+            batch.append(changes.batch)
+            mark = max(mark, changes.mark, part.content.newestVersion)
         }
-        let sections = IndexSections(merging: sources, keys: region.versionedRange)
-        if sections != IndexSections() { sections.store(in: group.records, into: &batch) }
-        let newest = parts.map(\.newestVersion).reduce(safePoint, max)
-        ChangeIndex.addMark(newest, of: group.records, to: &batch)
+        ChangeIndex.addMark(mark, of: group.records, to: &batch)
+    }
+}
+
+extension WriteBatch {
+    fileprivate var newestVersion: Timestamp {
+        let keys = operations.map { arena[$0.key] }.filter { $0.first == VersionedSpace.prefix }
+        return keys.map { key in
+            key.suffix(VersionGroup.orderCount).withUnsafeBytes(VersionedSpace.version)
+        }.reduce(.zero, max)
     }
 }

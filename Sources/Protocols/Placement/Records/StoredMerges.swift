@@ -1,4 +1,4 @@
-/// The records of merges in the data of region 1: the seeds of regions that have no leader yet, and
+/// The records of merges in the data of region 1: the seeds that stores have yet to plant, and
 /// a mark for every region that has merged away.
 ///
 /// Only a mark proves that a replica can be destroyed. A region that is missing in the map may also

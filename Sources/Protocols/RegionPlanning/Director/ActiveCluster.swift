@@ -161,7 +161,8 @@ struct ActiveCluster: Sendable {
         drawChart(at: now.instant)
         bulletin.tick(state, chart, liveness, at: now.instant, into: &effects)
         planner.watch(chart, at: now.instant)
-        merges.tick(map, chart, moves, at: now.instant, into: &effects)
+        let maySearch = state.upgrade.finished == .current && planner.splitting == nil
+        merges.tick(map, chart, &moves, maySearch: maySearch, at: now.instant, into: &effects)
         if repeating.regions.isEmpty { repeating.regions = moves.regions[...] }
         repeatOrders(at: now.instant, into: &effects)
         relieveHotStores(at: now.instant, into: &effects)
@@ -174,21 +175,25 @@ struct ActiveCluster: Sendable {
 
     // MARK: Merges
 
-    mutating func merge(at border: Key, at now: Instant) -> AdminAnswer {
+    mutating func merge(
+        at border: Key, at now: Instant, into effects: inout [Director.Effect]
+    ) -> AdminAnswer {
         drawChart(at: now)
+        defer { merges.advance(map, chart, &moves, at: now, into: &effects) }
         return merges.merge(at: border, map, chart, moves, at: now)
     }
 
     mutating func receive(
-        _ message: MergeMessage, at now: Now, into effects: inout [Director.Effect]
+        _ message: MergeMessage, from store: StoreID, at now: Now,
+        into effects: inout [Director.Effect]
     ) {
-        merges.receive(message)
-        merges.advance(map, chart, moves, at: now.instant, into: &effects)
+        merges.receive(message, from: store)
+        merges.advance(map, chart, &moves, at: now.instant, into: &effects)
     }
 
     mutating func receive(regionID: GroupID, at now: Now, into effects: inout [Director.Effect]) {
         merges.receive(regionID: regionID)
-        merges.advance(map, chart, moves, at: now.instant, into: &effects)
+        merges.advance(map, chart, &moves, at: now.instant, into: &effects)
     }
 
     /// Tells a store which of the replicas in its report belong to regions that have merged away.
@@ -197,7 +202,8 @@ struct ActiveCluster: Sendable {
         into effects: inout [Director.Effect]
     ) throws(StorageError) {
         var merged: [GroupID: Membership] = [:]
-        for region in report.replicas.keys where isLoaded && map[region] == nil {
+        for region in report.replicas.keys
+        where isLoaded && map[region] == nil && !merges.needs(region, on: store) {
             if try StoredMerges.hasMerged(region, in: data) { merged[region] = .dissolved }
         }
         if !merged.isEmpty { effects.append(.send(.removed(merged), to: store)) }
@@ -269,7 +275,7 @@ struct ActiveCluster: Sendable {
             note(region, from: store, at: now.instant, into: &effects)
         }
         for report in recorded.reports { reply(to: report, at: now, into: &effects) }
-        merges.advance(map, chart, moves, at: now.instant, into: &effects)
+        merges.advance(map, chart, &moves, at: now.instant, into: &effects)
     }
 
     private mutating func note(

@@ -22,7 +22,7 @@ package struct Director: Sendable {
         package var isChanging: Bool
         package var levels: ClusterLevel
         package var data: any EngineView
-        /// Whether splits have made so many regions by themselves that some may have to merge.
+        /// Whether the cluster has borders of its own making that it may not need.
         package var needsMerges = false
         /// See `StoreDistances`.
         package var zones: [StoreID: String] = [:]
@@ -85,6 +85,13 @@ package struct Director: Sendable {
     /// Whether the cluster is active, or its activation is being written.
     package var isActive: Bool { ledger.draft.isActive }
 
+    /// How long regions have to be calm before they merge.
+    package var mergeWait: Duration {
+        options.pauses(Int(ledger.applied.settings.mergeAfterSeconds))
+    }
+
+    private var mayMerge: Bool { ledger.applied.upgrade.finished == .current }
+
     package func allowsSplit(of route: RegionRoute) -> Bool {
         !isActive || cluster?.map.allowsSplit(of: route) == true
     }
@@ -115,7 +122,8 @@ package struct Director: Sendable {
             cluster?.receive(report, from: store, at: now, into: &effects)
             try cluster?.tellMerged(
                 in: report, to: store, reading: surroundings.data, into: &effects)
-        case .received(.merge(let message), _): cluster?.receive(message, at: now, into: &effects)
+        case .received(.merge(let message), let store):
+            cluster?.receive(message, from: store, at: now, into: &effects)
         case .regionID(let id): cluster?.receive(regionID: id, at: now, into: &effects)
         case .received(.ask(let number, let request), let store):
             guard !ledger.isHolding(number, of: store) else { break }
@@ -153,7 +161,7 @@ package struct Director: Sendable {
             let settings = ledger.draft.settings
             guard retryAt == nil,
                 surroundings.system.everyone.count > settings.replicas
-                    || surroundings.needsMerges && settings.balances
+                    || surroundings.needsMerges && settings.balances && mayMerge
                     || Activation.isNeededByZones(in: surroundings, settings)
             else { return }
             let activation = try Activation(in: surroundings)
@@ -252,6 +260,12 @@ extension Director {
         into effects: inout [Effect]
     ) throws(StorageError) -> AdminAnswer {
         if case .configure(let change) = request { return configure(change, surroundings) }
+        if case .merge = request, !mayMerge {
+            return .refused(
+                .conflict,
+                "Regions merge only after the upgrade. Start all stores with this version, and "
+                    + "without --hold-upgrade.")
+        }
         if !isActive, let answer = try answerBeforeActivation(request, surroundings) {
             return answer
         }
@@ -268,7 +282,8 @@ extension Director {
         case .move(let region, let source, let target):
             return cluster?.move(region, from: source, to: target, at: now, into: &effects)
                 ?? Self.starting
-        case .merge(let border): return cluster?.merge(at: border, at: now) ?? Self.starting
+        case .merge(let border):
+            return cluster?.merge(at: border, at: now, into: &effects) ?? Self.starting
         case .overview:
             cluster?.plan(at: now, into: &effects)
             return cluster.map { .overview($0.overview) } ?? Self.starting

@@ -1,7 +1,7 @@
-/// Finds neighbours that are small enough to merge, and checks those that an operator names.
+/// Finds neighbours that may merge by themselves, and checks those that an operator names.
 ///
-/// The map has only estimates of sizes, and does not show whether a region is in use. So a region
-/// can still refuse, and is then left alone for a while.
+/// The map does not show the load of a region. So a region can still refuse, and is then left alone
+/// for a while.
 internal import Base
 internal import Placement
 internal import Raft
@@ -15,8 +15,6 @@ struct MergeSearch: Sendable {
     /// The first key of the next portion of the map.
     private var cursor = Key.least
     private var refusedAt: [GroupID: Instant] = [:]
-    /// The estimates at which regions have turned out too large, because they compress well.
-    private var tooLargeAt: [GroupID: UInt64] = [:]
 
     init(options: PlacementOptions) { self.options = options }
 
@@ -25,26 +23,23 @@ struct MergeSearch: Sendable {
         for region in regions { refusedAt[region] = now }
     }
 
-    /// The region is not frozen again until its estimate has halved.
-    mutating func noteTooLarge(_ region: GroupID, estimate: UInt64) {
-        if tooLargeAt.count >= Limits.refusalsRemembered { tooLargeAt = [:] }
-        tooLargeAt[region] = estimate
-    }
-
     /// Examines the next portion of the map, and returns the first run of neighbours in it.
     mutating func next(
         _ map: ClusterMap, _ chart: StoreChart, _ moves: Moves, at now: Instant
     ) -> [RegionDescriptor]? {
+        // History otherwise: (1) a store joins, and its copies are on their way, (2) their regions
+        // merge, (3) the copies begin again.
+        guard moves.count == 0, chart.isAtRest else { return nil }
+        let bytesMax = chart.automaticMergeBytes
         let portion = map.entries(from: cursor, limit: Limits.recordsPerStep)
         let rest = options.pauses(Int(chart.settings.mergeAfterSeconds / Self.askingShare) + 1)
         var (run, bytes) = ([RegionDescriptor](), 0 as UInt64)
         for entry in portion where run.count < Limits.regionsPerMerge {
             let (region, size) = (entry.record.region, entry.record.bytes)
             let isFit =
-                size <= options.mergeBytes && refusedAt[entry.id].map { $0 + rest <= now } ?? true
-                && 2 * size <= tooLargeAt[entry.id] ?? .max
+                size <= bytesMax && refusedAt[entry.id].map { $0 + rest <= now } ?? true
                 && Self.isSettled(entry, map, chart, moves)
-            if !isFit || !region.hasAutomaticStart || bytes + size > options.mergeBytes {
+            if !isFit || !region.hasAutomaticStart || bytes + size > bytesMax {
                 if run.count > 1 { break }
                 (run, bytes) = ([], 0)
             }
@@ -61,7 +56,7 @@ struct MergeSearch: Sendable {
         at border: Key, _ map: ClusterMap, _ chart: StoreChart, _ moves: Moves
     ) -> (AdminAnswer, [RegionDescriptor]?) {
         let waiting = AdminAnswer.inProgress(
-            "Both need a leader, and a moment without a write, a lock, a move or a restore.")
+            "Both need a leader, the same stores, and a moment without a split or a restore.")
         guard map.isComplete, !map.isAnySplitUnreported,
             let right = map.entries(from: border, limit: 1).first
         else { return (waiting, nil) }
@@ -71,18 +66,14 @@ struct MergeSearch: Sendable {
         guard [left, right].allSatisfy({ Self.isSettled($0, map, chart, moves) }) else {
             return (waiting, nil)
         }
-        guard left.record.bytes + right.record.bytes <= options.mergeBytesByHand else {
-            return (Self.tooLarge([left.id, right.id]), nil)
+        guard left.record.bytes + right.record.bytes <= chart.regionBytes else {
+            let text =
+                "Regions \(left.id) and \(right.id) have more than \(chart.regionBytes >> 20) MiB "
+                + "together, so the result would split again. Nothing was done. Delete keys first, "
+                + "or start the nodes with a larger --region-size."
+            return (.refused(.conflict, text), nil)
         }
         return (waiting, [left.record.region, right.record.region])
-    }
-
-    static func tooLarge(_ regions: [GroupID]) -> AdminAnswer {
-        .refused(
-            .conflict,
-            "Regions \(regions.map(\.description).joined(separator: " and ")) have more than "
-                + "\(Limits.mergeBytes >> 20) MiB together. Nothing was done. Delete keys first, "
-                + "and wait until martlet region list shows smaller sizes.")
     }
 
     /// A region with a remainder may have the only copies of its child (`ClusterMap.mayShrink`).
@@ -93,5 +84,24 @@ struct MergeSearch: Sendable {
         return entry.id != .first && entry.isMovable && entry.leader != nil && record.bytes > 0
             && record.membership.learners.isEmpty && !moves.contains(entry.id)
             && map.mayShrink(entry.id) && chart.hasMajority(record.membership.voters.ids)
+    }
+}
+
+extension StoreChart {
+    /// The size above which a region splits.
+    fileprivate var regionBytes: UInt64 {
+        options.chosenRegionBytes ?? Limits.regionBytes(leastCapacity: leastCapacityBytes)
+    }
+
+    /// The size up to which regions merge by themselves. Where the planner has a choice of stores,
+    /// it would split a larger one for a move.
+    fileprivate var automaticMergeBytes: UInt64 {
+        let hasChoice = stores.count(where: \.isServing) > copyGoal.voters
+        return min(regionBytes / 2, hasChoice ? options.splitBytesForMove : .max)
+    }
+
+    /// Whether no store with replicas is absent, has just returned, or lags.
+    fileprivate var isAtRest: Bool {
+        stores.allSatisfy { $0.regions == 0 || $0.isSteady && !$0.isBehind }
     }
 }

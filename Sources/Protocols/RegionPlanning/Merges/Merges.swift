@@ -20,18 +20,25 @@ struct Merges: Sendable {
         case deletion(of: [GroupID])
     }
 
+    private struct Delivery: Sendable {
+        let seed: MergeSeed
+        var dueAt: Instant
+        /// The voters that need the seed no more.
+        var served: Set<StoreID> = []
+    }
+
     private let term: Term
     private let options: PlacementOptions
     private var search: MergeSearch
     private var attempt: Merge?
-    /// The id for the new region. It is requested when all have agreed, and nothing freezes before
+    /// The id for the new region. It is requested for each attempt, and nothing drains before
     /// it is granted. History otherwise: (1) region 1 cannot commit, so no freeze reaches the map,
     /// (2) one run after another is frozen, and none is thawed.
     private var spareID: GroupID?
     private var hasRequestedID = false
     private var writing: Write?
-    /// The stored seeds, and when each is sent next.
-    private var seeds: [(seed: MergeSeed, dueAt: Instant)] = []
+    /// One for each stored seed.
+    private var seeds: [Delivery] = []
     /// Why the last merge by hand has failed. Its regions serve for a while before the next try.
     private var refusal: (merge: Merge, answer: AdminAnswer, until: Instant)?
     private(set) var finished: UInt64 = 0
@@ -45,24 +52,26 @@ struct Merges: Sendable {
     private var mayBegin: Bool { attempt == nil && seeds.count < Limits.seedsWaiting }
 
     mutating func load(from data: any EngineView) throws(StorageError) {
-        seeds = try StoredMerges.seeds(in: data).map { ($0, .origin) }
+        seeds = try StoredMerges.seeds(in: data).map { Delivery(seed: $0, dueAt: .origin) }
     }
 
     // MARK: Beginning
 
+    /// - Parameter maySearch: whether regions may merge by themselves now.
     mutating func tick(
-        _ map: ClusterMap, _ chart: StoreChart, _ moves: Moves, at now: Instant,
-        into effects: inout [Director.Effect]
+        _ map: ClusterMap, _ chart: StoreChart, _ moves: inout Moves, maySearch: Bool,
+        at now: Instant, into effects: inout [Director.Effect]
     ) {
-        // One at a time, because each makes the stores flush their data several times.
-        if mayBegin, seeds.isEmpty, chart.settings.balances, map.isComplete, chart.hasHeardAll,
+        // One at a time, because each makes the stores flush their data twice.
+        if maySearch, mayBegin, seeds.isEmpty, chart.settings.balances, map.isComplete,
+            chart.hasHeardAll,
             let run = search.next(map, chart, moves, at: now)
         {
             let quietFor = chart.settings.mergeAfterSeconds
             attempt = Merge(run, quietFor: quietFor, term: term, options: options, at: now)
         }
         attempt?.tick()
-        advance(map, chart, moves, at: now, into: &effects)
+        advance(map, chart, &moves, at: now, into: &effects)
         thaw(map, into: &effects)
         sendSeeds(map, at: now, into: &effects)
     }
@@ -85,7 +94,13 @@ struct Merges: Sendable {
 
     // MARK: The attempt
 
-    mutating func receive(_ message: MergeMessage) { attempt?.receive(message) }
+    mutating func receive(_ message: MergeMessage, from store: StoreID) {
+        attempt?.receive(message, from: store)
+        guard case .planted(let group) = message else { return }
+        for place in seeds.indices where seeds[place].seed.group == group {
+            seeds[place].served.insert(store)
+        }
+    }
 
     mutating func receive(regionID: GroupID) { if hasRequestedID { spareID = regionID } }
 
@@ -93,30 +108,28 @@ struct Merges: Sendable {
 
     /// Called after each change of the map, and each answer.
     mutating func advance(
-        _ map: ClusterMap, _ chart: StoreChart, _ moves: Moves, at now: Instant,
+        _ map: ClusterMap, _ chart: StoreChart, _ moves: inout Moves, at now: Instant,
         into effects: inout [Director.Effect]
     ) {
         guard var merge = attempt, !isDeciding else { return }
         do throws(Merge.Failure) {
-            try merge.advance(map, moves, mayFreeze: spareID != nil, at: now, into: &effects)
+            try merge.advance(map, chart, &moves, id: spareID, at: now, into: &effects)
             attempt = merge
-            if merge.isAgreed, !hasRequestedID {
+            if merge.needsID, !hasRequestedID {
                 hasRequestedID = true
                 effects.append(.requestRegionID)
             }
         } catch {
             endAttempt()
-            for region in error.regions where error.obstacle == .tooLarge {
-                search.noteTooLarge(region, estimate: map[region]?.record.bytes ?? 0)
+            for route in merge.draining {
+                guard let leader = map[route.region]?.leader else { continue }
+                effects.append(.send(.merge(.order(route, .thaw)), to: leader))
             }
             search.leaveAlone(error.regions, at: now)
             guard merge.quietFor == 0 else { return }
             let names = error.regions.map(\.description).joined(separator: " or ")
-            let text = "Region \(names) \(error.obstacle.text)."
-            let answer =
-                error.obstacle == .tooLarge
-                ? MergeSearch.tooLarge(merge.regions) : .inProgress(text)
-            refusal = (merge, answer, now + options.reportPause)
+            let answer = AdminAnswer.inProgress("Region \(names) \(error.obstacle.text).")
+            refusal = (merge, answer, now + options.tick)
         }
     }
 
@@ -145,31 +158,35 @@ struct Merges: Sendable {
             writing = .decision(seed, edit)
             return true
         }
-        let grown = seeds.map(\.seed.group).filter { hasGrown($0, map) }
+        let grown = seeds.filter { isDelivered($0, map) }.map(\.seed.group)
         for group in grown { batch.delete(.raw, StoredMerges.key(ofSeed: group)) }
         if !grown.isEmpty { writing = .deletion(of: grown) }
         return false
     }
 
-    /// A leader reports when it has committed an entry, so a majority has the data on disk.
-    private func hasGrown(_ group: GroupID, _ map: ClusterMap) -> Bool {
-        map[group].map { $0.leader != nil } ?? true
+    /// A leader reports when it has committed an entry, so a majority has the data on disk. The
+    /// seed stays for the other holders, which would need a snapshot of all keys without it.
+    private func isDelivered(_ delivery: Delivery, _ map: ClusterMap) -> Bool {
+        guard let entry = map[delivery.seed.group] else { return true }
+        return entry.leader != nil
+            && delivery.seed.holders.allSatisfy {
+                delivery.served.contains($0) || entry.record.membership.member(on: $0) == nil
+            }
     }
 
-    /// The new region gets the members of the source whose stores are in the best state.
+    /// Whether a store has yet to pass the keys of this source on. History if it were told of the
+    /// removal: (1) that message overtakes the seed, (2) all stores erase the keys.
+    func needs(_ source: GroupID, on store: StoreID) -> Bool {
+        seeds.contains { $0.seed.holders.contains(store) && $0.seed.sources.contains(source) }
+    }
+
     private func decision(_ map: ClusterMap, _ chart: StoreChart) -> (MergeSeed, MapEdit)? {
-        guard let parts = attempt?.parts, let group = spareID else { return nil }
-        let replaced = parts.compactMap { map[$0.region.route.region]?.record }
-        func health(_ record: MapRecord) -> Int {
-            record.membership.voters.ids.count {
-                chart[$0.store].map { $0.isPresent && $0.isServing } == true
-            }
+        guard let group = spareID, let seed = attempt?.seed(of: group, map, chart) else {
+            return nil
         }
-        guard replaced.map(\.region) == parts.map(\.region),
-            let membership = replaced.max(by: { health($0) < health($1) })?.membership
-        else { return nil }
-        let seed = MergeSeed(group: group, membership: membership, parts: parts)
-        let record = MapRecord(seed.region, membership: membership, bytes: UInt64(seed.byteCount))
+        let replaced = seed.sources.compactMap { map[$0]?.record }
+        let bytes = replaced.map(\.bytes).reduce(0, +)
+        let record = MapRecord(seed.region, membership: seed.membership, bytes: bytes)
         let region = LedRegion(record, term: 0, unlockedBelow: .zero)
         return (seed, MapEdit(region: region, reporter: StoreID(0), replaced: replaced))
     }
@@ -184,15 +201,10 @@ struct Merges: Sendable {
             guard isApplied else { return }
             map.apply(edit)
             finished += 1
-            seeds.append((seed, now))
+            seeds.append(Delivery(seed: seed, dueAt: now))
             let names = seed.sources.map(\.description).joined(separator: ", ")
             let text = "regions \(names) have merged into region \(seed.group)"
             effects.append(.note(PlacementNote("regions_merged", text)))
-            let proofs = Dictionary(
-                uniqueKeysWithValues: seed.sources.map { ($0, Membership.dissolved) })
-            for store in Set(edit.replaced.flatMap(\.membership.everyone).map(\.store)).sorted() {
-                effects.append(.send(.removed(proofs), to: store))
-            }
             sendSeeds(map, at: now, into: &effects)
         case .deletion(let groups)?: seeds.removeAll { isApplied && groups.contains($0.seed.group) }
         case nil: break
@@ -202,11 +214,12 @@ struct Merges: Sendable {
     private mutating func sendSeeds(
         _ map: ClusterMap, at now: Instant, into effects: inout [Director.Effect]
     ) {
-        for (place, (seed, dueAt)) in seeds.enumerated()
-        where dueAt <= now && !hasGrown(seed.group, map) {
-            seeds[place].dueAt = now + options.reportPause
-            for voter in seed.membership.voters.ids {
-                effects.append(.send(.merge(.seed(seed)), to: voter.store))
+        for (place, delivery) in seeds.enumerated()
+        where delivery.dueAt <= now && !isDelivered(delivery, map) {
+            seeds[place].dueAt = now + options.tick
+            for voter in delivery.seed.membership.voters.ids
+            where !delivery.served.contains(voter.store) {
+                effects.append(.send(.merge(.seed(delivery.seed)), to: voter.store))
             }
         }
     }

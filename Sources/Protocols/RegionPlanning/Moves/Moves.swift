@@ -26,6 +26,11 @@ struct Moves: Sendable {
 
     mutating func giveUpCopy(of region: GroupID) { running[region]?.giveUpCopy() }
 
+    /// Keeps balancing away from a region for a while.
+    mutating func hold(_ region: GroupID, _ options: PlacementOptions, at now: Instant) {
+        recent.add(.placedByHand, of: region, until: now + options.pauses(Limits.pausesAfterMove))
+    }
+
     /// For results that do not depend on the order.
     func forEachUnordered(_ visit: (Move) -> Void) { running.values.forEach(visit) }
 

@@ -124,7 +124,7 @@ package struct RecoverySteps {
     private func unpack(_ source: RegionDescriptor, for region: RegionDescriptor)
         throws(StorageError)
     {
-        let parts = try StoredMerges.seeds(in: data.view()).flatMap(\.parts)
+        let parts = try StoredMerges.seeds(in: data.view()).filter(\.hasKeys).flatMap(\.parts)
         guard let part = parts.first(where: { $0.region == source }) else { return }
         let spans =
             ReplicaDestruction(replica, of: source.route.region).spans

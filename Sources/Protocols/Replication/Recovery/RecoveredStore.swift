@@ -8,6 +8,9 @@
 /// History if the child waited for the running parent instead: (1) the child's log has acknowledged
 /// entries, (2) the parent receives a snapshot and never applies the split, (3) the child has no
 /// data to apply its entries to.
+///
+/// A merge writes to the data first. A source that is dissolved there counts as destroyed, whatever
+/// its log says.
 internal import Base
 package import Raft
 package import Storage
@@ -74,6 +77,9 @@ package struct RecoveredStore: Sendable {
         for group in stored { pending.append(try StoredRegion(group, in: data)) }
         while var next = pending.popLast() {
             let group = next.region.route.region
+            if next.region.isDissolved, tombstones[group] == nil {
+                tombstones[group] = logs.removeValue(forKey: group)?.replica ?? first.replica
+            }
             guard tombstones[group] == nil else {
                 if next.applied != nil {
                     unfinished.append(group)

@@ -18,6 +18,11 @@ extension RegionDescriptor {
 
     package var thawed: RegionDescriptor { frozen(in: 0) }
 
+    /// What the data has of a source from the write that gives its keys to the merged region until
+    /// its destruction. No log has this descriptor.
+    package var dissolved: RegionDescriptor { frozen(in: .max) }
+    package var isDissolved: Bool { frozenIn == .max }
+
     /// The command that gives the region this descriptor.
     package var command: WriteBatch {
         var batch = WriteBatch()

@@ -121,7 +121,7 @@ extension RegionDescriptor {
         }
     }
 
-    /// All descriptors that have a record.
+    /// All descriptors that have a record, apart from those of regions that have merged.
     package static func all(in view: any EngineView) throws(StorageError) -> [RegionDescriptor] {
         var records: [Bytes] = []
         _ = try view.scan(.meta, keys, reverse: false, tier: .disk) { _, record in
@@ -129,7 +129,7 @@ extension RegionDescriptor {
             return .more
         }
         do throws(DecodeError) {
-            return try records.map(RegionDescriptor.init(decoding:))
+            return try records.map(RegionDescriptor.init(decoding:)).filter { !$0.isDissolved }
         } catch {
             throw .corrupt("the descriptor of a region: \(error)")
         }

@@ -22,9 +22,14 @@ package struct ReplicaDestruction: Hashable, Sendable {
     /// records of this region, (2) they are deleted, (3) the split starts the next replica without
     /// them.
     private let hasData: Bool
+    /// The source of a merge needs neither flush: the merge has made the first, and the region gets
+    /// no further replica.
+    package let flushes: Bool
 
-    package init(_ replica: ReplicaID, of group: GroupID, hasData: Bool = true) {
-        self.hasData = hasData
+    package init(
+        _ replica: ReplicaID, of group: GroupID, hasData: Bool = true, flushes: Bool = true
+    ) {
+        (self.hasData, self.flushes) = (hasData, flushes)
         self.group = group
         self.replica = replica
     }

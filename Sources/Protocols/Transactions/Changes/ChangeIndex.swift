@@ -10,7 +10,7 @@
 /// item may name a version that was never written, or a key that the region has lost. Frozen.
 ///
 /// The index is complete only above two versions: the one at which region 1 has turned it on
-/// (`FeedNews.indexedFrom`), and the region's own mark, which a split sets. History without the
+/// (`FeedNews.indexedFrom`), and the region's own mark from a split or a merge. History without the
 /// mark: (1) a put commits at 30, (2) its key moves to a child, whose index lacks it, (3) a watch
 /// from 20 misses it.
 package import Base
@@ -135,26 +135,33 @@ package enum ChangeIndex {
     }
 }
 
-// MARK: Splits
+// MARK: Splits and merges
 
 extension ChangeIndex {
-    /// What the child of a split takes from the index of its parent.
+    /// What a new region takes from the index of its parent, or of one of its sources.
     package struct Inheritance {
         private let keys: KeyRange
         private let child: RegionRecords
         package private(set) var batch = WriteBatch()
+        /// The version above which no item is missing.
+        package private(set) var mark = Timestamp.zero
 
         package init(of keys: KeyRange, by child: RegionRecords) {
             self.keys = keys
             self.child = child
         }
 
-        /// Copies the child's items of a record.
+        /// Copies the items of a record that have the inherited keys. A span is cut to these, or
+        /// two sources that have it from a common parent would overwrite each other's record.
         package mutating func add(_ record: Record) throws(DecodeError) {
             var own = Record(at: record.wall)
             try record.forEachItem { item in
-                let span = item.end.map { KeyRange(start: item.key, end: $0) }
-                if span?.overlaps(keys) ?? keys.contains(item.key) { own.add(item) }
+                guard let end = item.end else {
+                    if keys.contains(item.key) { own.add(item) }
+                    return
+                }
+                let span = KeyRange(start: item.key, end: end).intersection(keys)
+                if !span.isEmpty { own.add(.span(span), at: item.version) }
             }
             own.store(in: child, into: &batch)
         }
@@ -168,7 +175,7 @@ extension ChangeIndex {
             // This many records hold seconds of commits. Their number is limited because the event
             // loop needs about 2 µs for even the shortest record.
             let recordsMax = 4_096
-            var mark = try ChangeIndex.mark(of: parent, in: view, tier: .disk) ?? .zero
+            mark = try ChangeIndex.mark(of: parent, in: view, tier: .disk) ?? .zero
             var meter = ReadMeter()
             var damage: DecodeError?
             let range = ChangeIndex.range(from: safePoint, in: parent)

@@ -66,6 +66,13 @@ package struct IndexSection: Hashable, Sendable {
     package var isComplete: Bool { backlog == nil && stage != .removing }
     package var hasWork: Bool { !isComplete || sweep != nil }
 
+    /// Whether every version of these keys has its entries, as it has below the backlog.
+    func serves(_ rows: KeyRange) -> Bool {
+        guard stage != .removing, keys.covers(rows) else { return false }
+        guard let backlog else { return true }
+        return VersionedSpace.range(rows).end.map { $0 <= backlog } ?? false
+    }
+
     /// Whether a version of this key gets entries.
     // Hot path: every write of a region with sections. A call would copy the section.
     @inline(__always)

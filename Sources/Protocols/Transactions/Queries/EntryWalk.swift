@@ -125,7 +125,7 @@ struct EntryWalk {
             return .complete
         }
         var odd = WantedEntries([CellRanges(only: IndexSection.oddCells)], of: rows, in: choice)
-        odd.areAllOdd = rows.covers(choice.section.keys)
+        odd.areAllOdd = rows.intersection(choice.rows) == choice.section.keys
         return try pass(odd, from: start, visit)
     }
 

@@ -10,9 +10,25 @@ final class IndexChoice {
     let plan: IndexPlan
     /// The first key of the query. An index with folders serves only the folder of this key.
     let origin: Key
+    /// The rows that it proposes.
+    let rows: KeyRange
 
-    init(section: IndexSection, plan: IndexPlan, origin: Key) {
+    init(section: IndexSection, plan: IndexPlan, origin: Key, rows: KeyRange? = nil) {
         (self.section, self.plan, self.origin) = (section, plan, origin)
+        self.rows = rows ?? section.keys
+    }
+
+    /// The choices that propose all rows of a range by this index: this one, or after a merge one
+    /// for each section. Returns nil if entries are missing, or if another choice has them all.
+    fileprivate func covering(_ range: KeyRange, among all: [IndexChoice]) -> [IndexChoice]? {
+        if section.serves(range) { return [self] }
+        guard section.keys.covers(range),
+            let pieces = all.map(\.section).pieces(of: section.definition.id, serving: range),
+            pieces.count > 1
+        else { return nil }
+        return pieces.map {
+            IndexChoice(section: all[$0.place].section, plan: plan, origin: origin, rows: $0.rows)
+        }
     }
 
     /// Why the section cannot serve these keys; nil if it can. History without the checks of the
@@ -75,7 +91,7 @@ final class IndexChoice {
 
 /// Entries that together propose all rows of a query.
 struct IndexRoute {
-    /// One, or one for each condition of `where_any`.
+    /// One, or one for each condition of `where_any`, and for each section that a merge has left.
     let choices: [IndexChoice]
 
     var name: String { choices[0].section.definition.name }
@@ -109,9 +125,6 @@ struct IndexRoute {
         let usable =
             sections.indices.contains(where: isOther)
             ? sections.indices.filter { !isOther($0) }.map { sections[$0] } : sections
-        func isReady(_ choice: IndexChoice) -> Bool {
-            choice.section.isComplete && choice.section.keys.covers(range)
-        }
         let plain = choices(among: usable, for: query)
         let branches = (0..<query.alternativeCount).map {
             choices(among: usable, for: query, alternative: $0)
@@ -121,17 +134,20 @@ struct IndexRoute {
             throw .indexUnusable(reason: obstacle(of: usable.first, to: query))
         }
         var routes: [IndexRoute] = []
-        for choice in plain where isReady(choice) {
-            let route = IndexRoute(choices: [choice])
+        for choice in plain {
+            guard let choices = choice.covering(range, among: plain) else { continue }
+            let route = IndexRoute(choices: choices)
             if route.uniqueIndex != nil { return [route] }
             guard !routes.contains(where: { $0.choices[0].plan.makesNeedless(choice.plan) }) else {
                 continue
             }
             routes.append(route)
         }
-        let union = branches.compactMap { $0.first(where: isReady) }
+        let union = branches.compactMap { all in
+            all.lazy.compactMap { $0.covering(range, among: all) }.first
+        }
         if hasUnion, union.count == branches.count {
-            routes.insert(IndexRoute(choices: union), at: routes.count { !$0.isDoubtful })
+            routes.insert(IndexRoute(choices: union.flatMap(\.self)), at: routes.count { !$0.isDoubtful })
         }
         // A step that continues at a position must find the same route again.
         return named == nil ? routes : Array(routes.prefix(1))

@@ -26,9 +26,10 @@ struct WantedEntries {
         _ cells: [CellRanges], of rows: KeyRange, in choice: IndexChoice, isReverse: Bool = false,
         window: KeyRange = .all, at place: Int? = nil
     ) {
-        (self.choice, self.isReverse, self.window) = (choice, isReverse, window)
+        let own = rows.intersection(choice.rows)
+        (self.choice, self.isReverse) = (choice, isReverse)
+        self.window = own.isEmpty ? .empty : window
         windowPlace = place ?? cells.count
-        let own = rows.intersection(choice.section.keys)
         columns = []
         columns.reserveCapacity(cells.count + 1)
         columns += cells

@@ -25,7 +25,7 @@ package struct CellListing: Hashable, Sendable {
         var page = CellPage(rest: rows.rest(of: keys))
         var stored = rows.section.stored
         if let after { stored.start = rows.position(after: after) }
-        let own = keys.intersection(rows.section.keys)
+        let own = keys.intersection(rows.keys)
         var (count, byteCount, valueBytes) = (0, 0, 0)
         while page.last == nil, let entry = try rows.take(from: &stored) {
             guard isWanted() else { return .unwanted }
@@ -51,7 +51,7 @@ package struct CellPage: Hashable, Sendable {
     package var rows: [Claim]
     /// Where the next page continues; nil at the end of the section.
     package var last: Claim?
-    /// The keys of the listing that lie behind the region.
+    /// The keys of the listing that lie behind the section.
     package var rest: KeyRange?
 
     package init(rows: [Claim] = [], last: Claim? = nil, rest: KeyRange? = nil) {

@@ -51,8 +51,8 @@ extension IndexDefinition {
 }
 
 extension IndexSections {
-    /// One section of each index that refuses duplicates. A prepared split has a second one, whose
-    /// keys are among those of the first.
+    /// One section of each index that refuses duplicates. A prepared split and a merge have further
+    /// ones, whose keys are among those of the first.
     package var enforcing: [IndexSection] {
         let found = all.filter { $0.stage == .enforced && $0.definition.isUnique }
         return found.filter { one in

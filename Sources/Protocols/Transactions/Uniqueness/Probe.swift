@@ -49,13 +49,14 @@ package struct Probe: Hashable, Sendable {
         guard let rows = try SectionRows(of: claims.index, at: claims.keys.start, in: view, records)
         else { return .stepped(StepDecision(.undecided)) }
         var report = ProbeReport(rest: rows.rest(of: claims.keys))
+        let own = claims.keys.intersection(rows.keys)
         var searched: Set<Bytes> = []
         // Of equal claims the last one finds the intents of the others.
         let distinct = claims.all.reversed().filter { searched.insert($0.cells).inserted }
         guard let contested = try rows.contested(distinct, isWanted) else { return .unwanted }
         for claim in contested {
             guard isWanted() else { return .unwanted }
-            var stored = rows.section.entries(cells: claim.cells, rows: claims.keys)
+            var stored = rows.section.entries(cells: claim.cells, rows: own)
             while let other = try rows.take(from: &stored) {
                 guard other.row != claim.row else { continue }
                 guard isWanted() else { return .unwanted }
@@ -117,7 +118,7 @@ package struct ProbeReport: Hashable, Sendable {
     package var doubts: Probe.Doubts?
     /// See `Probe.namesHolders`. Of those that stay it may list only the first ones.
     package var holders: [Holder] = []
-    /// The keys of the probe that lie behind the region.
+    /// The keys of the probe that lie behind the section.
     package var rest: KeyRange?
     /// What `Probe.search` leaves to `Probe.judge`. They never leave the leader.
     package var rivals: [Rival] = []

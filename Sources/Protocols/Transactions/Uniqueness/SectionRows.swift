@@ -4,6 +4,8 @@ internal import Storage
 
 struct SectionRows {
     let section: IndexSection
+    /// The keys for which the section answers.
+    let keys: KeyRange
     private let view: any EngineView
 
     /// nil unless a complete section enforces the index for this key. History otherwise: (1) a
@@ -12,17 +14,17 @@ struct SectionRows {
     init?(
         of index: Timestamp, at key: Key, in view: any EngineView, _ records: RegionRecords
     ) throws(StorageError) {
-        let found = try IndexSections.stored(of: records, in: view).enforcing.first {
-            $0.definition.id == index && $0.isComplete && $0.keys.contains(key)
-        }
-        guard let found else { return nil }
-        (section, self.view) = (found, view)
+        let all = try IndexSections.stored(of: records, in: view).all
+        guard let (place, keys) = all.piece(of: index, from: key), all[place].stage == .enforced,
+            all[place].definition.isUnique
+        else { return nil }
+        (section, self.keys, self.view) = (all[place], keys, view)
     }
 
-    /// Those of the keys that belong to later regions.
-    func rest(of keys: KeyRange) -> KeyRange? {
-        guard let end = section.keys.end, keys.contains(end) else { return nil }
-        return KeyRange(start: end, end: keys.end)
+    /// Those of the keys that belong to later sections.
+    func rest(of asked: KeyRange) -> KeyRange? {
+        guard let end = keys.end, asked.contains(end) else { return nil }
+        return KeyRange(start: end, end: asked.end)
     }
 
     /// Returns the first entry of `stored`, and advances that range past all versions of the entry.

@@ -1,10 +1,11 @@
-/// One step of the destruction of a replica, of the erasure of keys that no replica has, or of the
-/// planting of a merged region.
+/// One step of the destruction of a replica, of the erasure of keys that no replica has, or of a
+/// merge.
 ///
 /// Each step passes through the queue of the log or of the data by itself. So the writes of other
 /// regions, and a crash, can come between any two.
 internal import Base
 internal import Node
+internal import Placement
 internal import Replication
 internal import Storage
 
@@ -12,7 +13,8 @@ struct ClearStep: Sendable {
     enum Job: Sendable {
         case destroy(ReplicaDestruction)
         case erase(KeyRange)
-        case plant(GroupID, WriteBatch)
+        case secure([MergePart])
+        case plant(MergeSeed, WriteBatch)
     }
 
     enum Action: Sendable {
@@ -69,7 +71,8 @@ struct ClearStep: Sendable {
         switch job {
         case .destroy(let old): "\(action.name) of replica \(old.replica)" + old.group.suffix
         case .erase(let range): "\(action.name) in \(range.shown)"
-        case .plant(let group, _): "\(action.name) of region \(group)"
+        case .secure(let parts): "\(action.name) of \(parts.count) freezes"
+        case .plant(let seed, _): "\(action.name) of region \(seed.group)"
         }
     }
 }

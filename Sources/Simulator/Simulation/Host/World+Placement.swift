@@ -23,7 +23,6 @@ enum HostTask: Sendable {
     case checkWatch(ExchangeID)
     case measure
     case raise(ProgramLevel)
-    case readPart(RegionDescriptor)
 }
 
 extension World {
@@ -43,10 +42,8 @@ extension World {
         switch effect {
         case .destroy(let destruction): begin(.destroy(destruction), on: node)
         case .erase(let range): begin(.erase(range), on: node)
-        case .readPart(let region): schedule(.readPart(region), on: node, after: drawHostDelay())
-        case .plant(let group, let data):
-            checkPlanting(data, of: group)
-            begin(.plant(group, data), on: node)
+        case .secure(let regions): secure(regions, on: node)
+        case .plant(let seed, let bytes): plant(seed, inheritedBytes: bytes, on: node)
         case .keep(let state):
             // The operator hears of a removal only after a pause, which could hide an early one.
             for case .remove(let store) in admin.requests.map(\.content)
@@ -83,7 +80,6 @@ extension World {
         case .checkWatch(let exchange): checkWatch(exchange)
         case .raise(let level): raise(node, to: level)
         case .measure: measure(node)
-        case .readPart(let region): readPart(of: region, on: node)
         }
     }
 
@@ -100,7 +96,7 @@ extension World {
 
     // MARK: Destruction and erasure
 
-    private func begin(_ job: ClearStep.Job, on node: SimNode) {
+    func begin(_ job: ClearStep.Job, on node: SimNode) {
         node.clearingCount += 1
         proceed(to: ClearStep(actions(of: job)[...], of: job), of: job, on: node)
     }
@@ -109,10 +105,12 @@ extension World {
     private func actions(of job: ClearStep.Job) -> [ClearStep.Action] {
         switch job {
         case .erase(let range): return RegionDescriptor.spansOfKeys(in: range).map { .delete($0) }
+        case .secure: return [.flush]
         case .plant(_, let data): return [.plant(data), .flush]
         case .destroy(let old):
             let deletions: [ClearStep.Action] = old.spans.map { .delete($0) }
-            return [.flush, .tombstone(old)] + deletions + [.deleteMetadata(old), .flush]
+            let flush: [ClearStep.Action] = old.flushes ? [.flush] : []
+            return flush + [.tombstone(old)] + deletions + [.deleteMetadata(old)] + flush
         }
     }
 
@@ -142,7 +140,10 @@ extension World {
             tally.countChange("destroyed")
             event = .destroyed(destruction.group)
         case .erase(let range): event = .erased(range)
-        case .plant(let group, _): event = .planted(group)
+        case .secure(let parts):
+            recorder.noteStep("secured \(node.id + 1)")
+            event = .secured(parts)
+        case .plant(let seed, _): event = .planted(seed.group)
         }
         post(.shard(.placement(event)), to: node.place(0), from: -1, delay: 0)
     }

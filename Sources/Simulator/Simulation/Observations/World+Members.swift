@@ -95,7 +95,7 @@ extension World {
     }
 
     func checkDeletion(_ step: ClearStep, on node: SimNode) {
-        if case .plant(let group, _) = step.job { return checkPlanted(step, of: group, on: node) }
+        if case .plant(let seed, _) = step.job { return checkPlanted(step, of: seed, on: node) }
         let running = node.replicas.compactMap(\.status).filter { $0.applied > 0 }.map(\.region)
         // The metadata of a replica outlives its tombstone.
         let stored = storedRegions(of: node).filter { region in

@@ -48,29 +48,31 @@ extension World {
 
     // MARK: The host
 
-    func readPart(of region: RegionDescriptor, on node: SimNode) {
+    func secure(_ frozen: [RegionDescriptor], on node: SimNode) {
         do throws(StorageError) {
-            let answer = try MergePart.read(region, in: node.disk.engine.view())
-            if case .part? = answer { recorder.noteStep("part") }
-            arrives(node.place(0), .shard(.placement(.partRead(region.route.region, answer))))
+            begin(.secure(try MergePart.read(frozen, in: node.disk.engine.view())), on: node)
         } catch {
-            violate(.durability, "the part of \(region.shown) cannot be read: \(error)")
+            violate(.durability, "node \(node.id) cannot read its frozen regions: \(error)")
         }
     }
 
-    func checkPlanting(_ data: WriteBatch, of group: GroupID) {
+    func plant(_ seed: MergeSeed, inheritedBytes: Int, on node: SimNode) {
         do throws(StorageError) {
-            let found = try regions.merged.check(data, of: group)
-            report(Violation(.regionCoverage, found.map { "the merged region \(group) \($0)" }))
+            let data = try seed.data(in: node.disk.engine.view(), inheritedBytes: inheritedBytes)
+            let found = try regions.merged.check(data, of: seed.group)
+            report(Violation(.regionCoverage, found.map { "the merged region \(seed.group) \($0)" }))
+            begin(.plant(seed, data), on: node)
         } catch {
-            violate(.atomicity, "the seed of region \(group) cannot be read: \(error)")
+            violate(.atomicity, "the seed of region \(seed.group) cannot be read: \(error)")
         }
     }
 
-    /// A seed overwrites no key of a running replica.
-    func checkPlanted(_ step: ClearStep, of group: GroupID, on node: SimNode) {
-        let running = node.replicas.compactMap(\.status?.region).filter(\.isInitialized)
+    /// A seed overwrites no key of another replica than its sources.
+    func checkPlanted(_ step: ClearStep, of seed: MergeSeed, on node: SimNode) {
+        let running = node.replicas.compactMap(\.status?.region).filter {
+            $0.isInitialized && (seed.hasKeys || !seed.sources.contains($0.route.region))
+        }
         let found = Claims.check(deletion: step.batch, beside: running)
-        report(Violation(.claims, found.map { "for region \(group), node \(node.id) \($0)" }))
+        report(Violation(.claims, found.map { "for region \(seed.group), node \(node.id) \($0)" }))
     }
 }

@@ -54,7 +54,7 @@ package struct PlacementShape: Sendable {
         var options = PlacementOptions()
         options.reportPause = reportPause
         // The sizes of a world are scaled up, and its real content always fits.
-        (options.mergeBytes, options.mergeBytesByHand) = (1 << 40, 1 << 40)
+        options.chosenRegionBytes = 1 << 40
         if zones > 0 { options.labels = ["zone": "z\(node % zones)"] }
         guard isFounded, isFounder else { return options }
         options.founding = PlacementSettings(replicas: replicas)

@@ -12,8 +12,7 @@ extension PlacementEvent {
         switch self {
         case .destroyed(let group): "destroyed region \(group)"
         case .erased(let range): "erased \(range.shown)"
-        case .partRead(let group, let answer):
-            "read region \(group): \(answer?.shown ?? "too early")"
+        case .secured(let parts): "has secured \(parts.map(\.region.route))"
         case .planted(let group): "planted region \(group)"
         case .measured(let sizes): "measured \(sizes.count) regions"
         case .asked(let number, let request, _): "asked \(number): \(request.shown)"
@@ -35,8 +34,8 @@ extension PlacementEffect {
         switch self {
         case .destroy(let old): "destroy replica \(old.replica) of region \(old.group)"
         case .erase(let range): "erase \(range.shown)"
-        case .readPart(let region): "read the part of \(region.route)"
-        case .plant(let group, _): "plant region \(group)"
+        case .secure(let regions): "secure \(regions.map(\.route))"
+        case .plant(let seed, _): "plant region \(seed.group)"
         case .keep(let state): "keep revision \(state.revision)"
         case .raise(let level): "raise to level \(level)"
         case .surveySizes(let ranges): "survey the sizes of \(ranges.count) ranges"
@@ -80,8 +79,11 @@ extension MergeMessage {
         switch self {
         case .order(let route, let step): "merge order for \(route): \(step)"
         case .answer(let route, let obstacle):
-            "\(route) is \(obstacle.map { "\($0)" } ?? "willing")"
-        case .part(let part): "part of \(part.region.route) with \(part.content.count) records"
+            "\(route) is \(obstacle.map { "\($0)" } ?? "drained")"
+        case .calm(let route, let load): "\(route) has had a load of \(load)"
+        case .secure(let regions): "secure \(regions.map(\.route))"
+        case .secured(let parts): "secured \(parts.map(\.region.route))"
+        case .planted(let group): "planted region \(group)"
         case .seed(let seed): "seed of \(seed.region.route) from \(seed.sources)"
         }
     }

@@ -48,7 +48,7 @@ import Testing
 
     private func destroy(_ group: GroupID, _ log: RocksLog, _ engine: RocksEngine) throws {
         let destruction = ReplicaDestruction(replica, of: group)
-        try engine.beginDestruction()
+        try engine.begin(destruction)
         try log.write(destruction.tombstone)
         try engine.finish(destruction)
     }

@@ -1,4 +1,4 @@
-/// Holds back the new writes of a region for a merge by hand, until its writes and locks end.
+/// Holds back the new writes of a region for a merge, until its writes and locks end.
 ///
 /// The director drains the regions in the order of their keys, in which transactions wait for locks
 /// too. So a transaction with a lock in a drained region needs only regions that are still open.

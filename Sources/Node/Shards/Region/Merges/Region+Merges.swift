@@ -1,4 +1,4 @@
-/// A region's part in a merge: its leader says whether it is willing, freezes it and thaws it.
+/// A region's part in a merge: its leader tells its load, and drains, freezes and thaws it.
 ///
 /// A freeze is proposed only while nothing is being written, and ends the `Leadership` at once. So
 /// no write, cleanup, expiry or change of members follows it, and a thaw begins like an election,
@@ -10,6 +10,7 @@ internal import Placement
 internal import Raft
 internal import RegionPlanning
 internal import Replication
+internal import Transactions
 
 extension Region {
     mutating func obey(
@@ -18,16 +19,20 @@ extension Region {
         guard route == descriptor.route, group != .first, isNumbered,
             status.isServing
         else { return }
-        if step.isByHand, hasLeadership, waitsForDrain(step, at: now, on: &shard) { return }
         switch step {
         case .ask(let quietFor) where isServing:
-            // A region that is always writing would only keep its neighbours frozen.
-            let found = obstacle(quietFor, at: now) ?? (isWritingNothing(on: shard) ? nil : .inUse)
-            shard.tellDirectory(.merge(.answer(route, found)))
-        case .freeze(let quietFor, let term) where isServing:
-            if let obstacle = obstacle(quietFor, at: now) {
-                return shard.tellDirectory(.merge(.answer(route, obstacle)))
+            let period = settings.placement.reportPause * Int(quietFor)
+            guard let load = use.peak(within: period, at: now.instant), lastingObstacle == nil else {
+                return shard.tellDirectory(.merge(.answer(route, lastingObstacle ?? .inUse)))
             }
+            shard.tellDirectory(.merge(.calm(route, load: load)))
+        case .drain where isServing:
+            guard !waitsForDrain(step, at: now, on: &shard) else { return }
+            let found = obstacle ?? (isWritingNothing(on: shard) ? nil : .inUse)
+            shard.tellDirectory(.merge(.answer(route, found)))
+        case .freeze(let term) where isServing:
+            guard !waitsForDrain(step, at: now, on: &shard) else { return }
+            if let obstacle { return shard.tellDirectory(.merge(.answer(route, obstacle))) }
             // The director repeats its order.
             guard isWritingNothing(on: shard),
                 draftHandover(of: .all, for: step, at: now, on: &shard)
@@ -39,7 +44,8 @@ extension Region {
             begin(nil, .describe(descriptor.frozen(in: term)), at: now, on: &shard)
         case .thaw where descriptor.isFrozen && changes.isIdle:
             begin(nil, .describe(descriptor.thawed), at: now, on: &shard)
-        case .ask, .freeze, .read, .thaw: break
+        case .thaw: leader?.drain = MergeDrain()
+        case .ask, .drain, .freeze: break
         }
     }
 
@@ -47,7 +53,7 @@ extension Region {
         -> Bool
     {
         let pause = settings.placement.reportPause
-        guard lastingObstacle == nil, leader.drain.begin(step, pause: pause, at: now.instant)
+        guard hasLeadership, lastingObstacle == nil, leader.drain.begin(step, pause: pause, at: now.instant)
         else { return false }
         guard isDrained(on: shard) else { return true }
         leader.drain.waiting = nil
@@ -70,19 +76,14 @@ extension Region {
         else { return .changing }
         // Neither the freeze nor the thaw might commit.
         if preference.hasNoRoom || shortageOfOthers != nil { return .diskFull }
+        guard leader?.sections.isSettled != false else { return .indexing }
         // A frozen region could not end them, and the new one inherits none.
         return admission.isDeleting || admission.hasIntent || restores.hasClosedKeys
             ? .closedKeys : nil
     }
 
-    private func obstacle(_ quietFor: UInt64, at now: Now) -> MergeObstacle? {
-        if let lastingObstacle { return lastingObstacle }
-        guard admission.locks.isEmpty else { return .closedKeys }
-        guard quietFor > 0 else { return nil }
-        // A region that is busy with single keys would be split for its load again.
-        let isRead = placement.isBusy(settings) && now.instant < use.keyReadAt + Limits.loadWindow
-        let quietAt = use.writtenAt + settings.placement.reportPause * Int(quietFor)
-        return isRead || now.instant < quietAt ? .inUse : nil
+    private var obstacle: MergeObstacle? {
+        lastingObstacle ?? (admission.locks.isEmpty ? nil : .closedKeys)
     }
 
     /// A write that waits for a reader thread must not continue after a thaw, without its claims.

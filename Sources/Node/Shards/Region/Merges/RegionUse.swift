@@ -1,45 +1,33 @@
-/// When clients have last used a region under its leader, which decides whether it may merge.
-///
-/// Scans do not count. Those from the head of a queue pass through every empty region, and are the
-/// reason to merge them. The same holds for range deletes and for the read ranges of commits.
+/// The peaks of a region's load under its leader, which decide whether it may merge.
 internal import Base
-internal import Commands
-internal import Raw
-internal import Transactions
+internal import Placement
 
 struct RegionUse: Sendable {
-    /// A new leader does not know what its predecessor has written, and begins with its election.
-    private(set) var writtenAt: Instant
-    private(set) var keyReadAt = Instant.origin
+    /// The commands per second that count as a thousandth of an event loop, at the least. So a
+    /// region with few commands is not blamed for the other work of a busy loop.
+    private static let ratePerPermille: UInt64 = 4
 
-    init(since now: Instant = .origin) { writtenAt = now }
+    /// A new leader does not know the load of its predecessor, and begins with its election.
+    private let since: Instant
+    /// The last time of each load that is higher than all later ones, the earliest first. So there
+    /// are at most `Limits.mergeLoadPermille`.
+    private var peaks: [(permille: Int, at: Instant)] = []
 
-    // Hot path: every request of a split region.
-    mutating func note(_ command: Command, at now: Instant) {
-        if command.isWrite {
-            if command.isUse { writtenAt = now }
-        } else if case .raw(.get) = command {
-            keyReadAt = now
-        } else if case .transaction(let read) = command,
-            read.isPointRead || read.footprint.ranges.isEmpty
-        {
-            keyReadAt = now
-        }
+    init(since now: Instant = .origin) { since = now }
+
+    /// Gives the region its share of the loop's time, by its share of the commands.
+    mutating func note(rate: UInt64, onCore core: Int, _ loads: StoreLoads, at now: Instant) {
+        guard rate > 0 else { return }
+        let all = max(rate, core < loads.cores.count ? loads.cores[core] : 0)
+        let share = min(UInt64(10 * loads.loop(core).last) * rate / all, rate / Self.ratePerPermille)
+        let permille = min(Int(share), Limits.mergeLoadPermille)
+        while let last = peaks.last, last.permille <= permille { peaks.removeLast() }
+        if permille > 0 { peaks.append((permille, now)) }
     }
-}
 
-extension Command {
-    /// Whether a write names single keys.
-    fileprivate var isUse: Bool {
-        switch self {
-        case .raw(.deleteRange), .rangeDeletion, .index, .timestamps: return false
-        case .raw, .restore, .open, .feed: return true
-        case .transaction, .commitStep:
-            func isUse(_ operation: Transaction.Operation) -> Bool {
-                if case .deleteRange = operation { false } else { operation.isWrite }
-            }
-            guard let work else { return false }
-            return work.then.contains(where: isUse) || work.otherwise.contains(where: isUse)
-        }
+    /// The most thousandths of a loop that it has needed lately; nil if that is not known.
+    func peak(within period: Duration, at now: Instant) -> Int? {
+        guard since + period <= now else { return nil }
+        return peaks.first { now < $0.at + period }?.permille ?? 0
     }
 }

@@ -154,6 +154,7 @@ extension Region {
         let loads = shard.store.loads
         placement.endWindowWhenDue(
             at: now.instant, onCore: shard.address.core, loads, settings: shard.settings)
+        use.note(rate: placement.load.rate, onCore: shard.address.core, loads, at: now.instant)
         guard placement.load.rate > 0, loads.settledAt <= now.instant, canChange,
             let tenure = settings.leaderTenure
         else { return }

@@ -58,7 +58,6 @@ extension Region {
         reads.hasUsedLease = true
         shard.counters.leaseReads += 1
         placement.record(command)
-        if isSplit { use.note(command, at: now.instant) }
         shard.traffic.record(command, in: group, slot: slot, at: now.instant)
         let work = exchange(&shard.unbilledWork, with: 0)
         shard.traffic.add(work: work, in: group, slot: slot, at: now.instant)

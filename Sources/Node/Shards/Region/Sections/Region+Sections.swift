@@ -30,7 +30,9 @@ extension Region {
 
     /// Every change of the leader's sections passes here.
     mutating func adopt(_ new: IndexSections, at now: Instant) {
-        if new.isSplitPrepared, !sections.isSplitPrepared { leader.preparation.hurry(at: now) }
+        if new.isSplitPrepared && !sections.isSplitPrepared || new.surplusKeys != nil {
+            leader.preparation.hurry(at: now)
+        }
         let records = group.records.with(new)
         admission.hasSections = !new.isEmpty
         admission.uniqueKeys = new.enforcing.map(\.keys)
@@ -60,8 +62,8 @@ extension Region {
         of order: SectionOrder, _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
     ) -> Admission.Turn {
         let keys =
-            write == writeOfSplit(on: shard)
-            ? sections.keys(cutOffAt: order.keys.start)
+            write == ownOrder(on: shard)
+            ? sections.isJoining ? order.keys : sections.keys(cutOffAt: order.keys.start)
             : sections(after: order).keys(differingFrom: sections)
         return admission.enter(write, closing: keys, at: now.instant, on: &shard.work)
     }
@@ -73,8 +75,8 @@ extension Region {
         if let refusal = refusalToDecide(on: shard) ?? range.refusal(ofWrite: command) {
             return abandon(write, refusal, at: now, on: &shard)
         }
-        guard write != writeOfSplit(on: shard) else {
-            return decideForSplit(write, at: order.keys.start, at: now, on: &shard)
+        guard write != ownOrder(on: shard) else {
+            return decideOwnOrder(write, for: order.keys, at: now, on: &shard)
         }
         // A running split has closed only the keys of the sections that it already knows.
         guard !changes.isSplitting else {

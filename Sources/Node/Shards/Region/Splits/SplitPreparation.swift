@@ -33,10 +33,10 @@ package struct SplitPreparation: Sendable {
 
     package mutating func hurry(at now: Instant) { attemptAt = now }
 
-    /// Whether to try now to record the border, or to split.
-    package mutating func beginAttempt(isPrepared: Bool, at now: Instant) -> Bool {
+    /// Whether to try now to record the border, or to make the change of sections that is due.
+    package mutating func beginAttempt(isDue: Bool, at now: Instant) -> Bool {
         guard attemptAt <= now else { return false }
-        let hasWork = isPrepared || unrecorded != nil
+        let hasWork = isDue || unrecorded != nil
         attemptAt = hasWork ? now + pause : .distantFuture
         return hasWork
     }

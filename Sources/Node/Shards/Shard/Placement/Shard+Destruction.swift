@@ -37,7 +37,7 @@ extension Shard {
         beginStopping(group)
     }
 
-    private mutating func beginStopping(_ group: GroupID) {
+    mutating func beginStopping(_ group: GroupID) {
         // The proof comes again.
         guard placement.merges.planting[group] == nil else { return }
         placement.register.beginStopping(group)
@@ -58,12 +58,13 @@ extension Shard {
     }
 
     /// The replica has stopped, or was found half destroyed at the start.
-    mutating func destroy(_ group: GroupID, hasData: Bool) {
+    mutating func destroy(_ group: GroupID, hasData: Bool, flushes: Bool = true) {
         guard let id = placement.register.beginDestroying(group) else {
             return invariant(false, "only a known replica of region \(group) is destroyed")
         }
         placement.reporter.forget(group)
-        state.tellHost(.destroy(ReplicaDestruction(id, of: group, hasData: hasData)))
+        let destruction = ReplicaDestruction(id, of: group, hasData: hasData, flushes: flushes)
+        state.tellHost(.destroy(destruction))
     }
 
     mutating func destroyed(_ group: GroupID) {

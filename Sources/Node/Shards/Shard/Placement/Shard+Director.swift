@@ -18,7 +18,9 @@ extension Shard {
     /// Begins and ends the director with the leadership, and gives it what is due.
     mutating func followFirstRegion(at now: Now) {
         var conditions = table.regions[RegionTable.firstSlot].conditionsOfDirector()
-        conditions?.needsMerges = directory.automaticCount >= Limits.regionsBeforeMerging
+        conditions?.needsMerges =
+            placement.merges.hasNeedlessBorder
+            || directory.automaticCount >= Limits.regionsBeforeMerging
         guard let conditions, state.failure == nil else {
             // Hot path: every turn. An assignment of nil writes all bytes of a seat.
             if placement.seat?.term != nil { placement.seat = nil }

@@ -17,13 +17,14 @@ extension Shard {
         switch event {
         case .destroyed(let group): destroyed(group)
         case .erased: directory.endErasure()
-        case .partRead(let group, let answer): partWasRead(of: group, answer, at: now)
+        case .secured(let parts): confirm(parts)
         case .planted(let group): planted(group)
         case .measured(let sizes):
             for (group, bytes) in sizes.sorted(by: { $0.key < $1.key }) {
                 placement.reporter.note(bytes: max(bytes, 1), of: group)
                 state.tell(group, .measured(group, bytes: bytes))
             }
+            if !isPlaced { lookForNeedlessBorder(by: sizes, at: now) }
         case .timed(let times): return noteLoops(times, at: now)
         case .snapshotTooLarge(let group): halveForSnapshots(group)
         case .copied(let copy):
@@ -100,7 +101,7 @@ extension Shard {
         let followed = table.regions[RegionTable.firstSlot].standing.leader?.store
         if placement.contact.follow(followed), let followed { hear(leader: followed, at: now) }
         if let range = directory.beginErasure() { state.tellHost(.erase(range)) }
-        plantSeeds(at: now)
+        goOnWithMerges(at: now)
         if placement.calls.nextDeadline <= now.instant { sendCalls(to: leaderOfFirst, at: now) }
         var deadline = placement.calls.nextDeadline
         if placement.contact.state != nil, !placement.isDiskHung {

@@ -1,12 +1,13 @@
 /// The regions of all cores of a store, as the shard of core 0 knows them.
 ///
 /// The directory decides which region may write which keys. A region gets its keys from here, by a
-/// split or for a snapshot, and gives keys up only after the host has finished the split or the
+/// split, a merge or for a snapshot, and gives keys up only after the host has finished the split or the
 /// snapshot that takes them. So a report that is late only keeps keys claimed for longer.
 ///
 /// In an active cluster, keys that no region claims are erased (`Erasures`).
 internal import Base
 internal import DequeModule
+internal import Placement
 internal import Raft
 internal import Replication
 
@@ -160,6 +161,22 @@ struct RegionDirectory {
         insert(child, at: position)
     }
 
+    /// Whether the local regions of these keys have exactly these descriptors.
+    func has(exactly sources: [RegionDescriptor]) -> Bool {
+        guard let first = sources.first else { return false }
+        return claims[position(of: first.range.start)...].starts(with: sources)
+    }
+
+    /// Passes the keys of stopped regions to the merged one in one step, so that nothing erases them
+    /// in between. They are reserved until `endReservation`.
+    mutating func merge(into region: RegionDescriptor) {
+        let first = position(of: region.range.start)
+        let sources = regions(overlapping: region.range, limit: Limits.regionsPerMerge)
+        for source in sources { _ = remove(source.route.region) }
+        replace(first..<first + sources.count, with: [])
+        reserve(region)
+    }
+
     // MARK: Snapshots
 
     enum Admission {
@@ -179,9 +196,13 @@ struct RegionDirectory {
         let group = region.route.region
         guard !blocks(region) else { return .refused }
         if let entry = entries[group] { return entry.isReserved ? .refused : .admitted }
-        insert(region, at: position(of: region.range.start))
-        entries[group]?.isReserved = true
+        reserve(region)
         return .reserved
+    }
+
+    private mutating func reserve(_ region: RegionDescriptor) {
+        insert(region, at: position(of: region.range.start))
+        entries[region.route.region]?.isReserved = true
     }
 
     mutating func endReservation(of region: RegionDescriptor, isAccepted: Bool) {
@@ -200,11 +221,9 @@ struct RegionDirectory {
 
     /// Ends the claim of a region, if it has one.
     mutating func release(_ group: GroupID) {
-        update(Membership(), of: group)
-        guard let entry = entries.removeValue(forKey: group) else { return }
+        guard let entry = remove(group) else { return }
         // The next claim is the first that ends later.
         let position = entry.end.map { self.position(of: $0) - 1 } ?? claims.count - 1
-        count(entry.summary, by: -1)
         erasures.add(claims[position].range)
         replace(position..<position + 1, with: [])
     }
@@ -234,6 +253,14 @@ struct RegionDirectory {
         count(summary, by: 1)
         noteLeaderless(region.route.region)
         replace(position..<position, with: [region])
+    }
+
+    /// Leaves the claim to the caller.
+    private mutating func remove(_ group: GroupID) -> Entry? {
+        update(Membership(), of: group)
+        guard let entry = entries.removeValue(forKey: group) else { return nil }
+        count(entry.summary, by: -1)
+        return entry
     }
 
     private mutating func replace(_ old: Range<Int>, with new: [RegionDescriptor]) {

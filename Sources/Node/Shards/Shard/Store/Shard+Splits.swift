@@ -10,8 +10,7 @@ extension Shard {
     /// - Parameter chosen: `--region-size`.
     package func sizeLimit(of route: RegionRoute, chosen: UInt64?) -> UInt64 {
         let capacities = [placement.leastCapacity, state.disk?.space.capacityBytes ?? 0]
-        let share = (capacities.filter { $0 > 0 }.min() ?? .max) / Limits.regionsPerCapacity
-        let usual = chosen ?? min(max(share, Limits.regionBytesMin), Limits.regionBytes)
+        let usual = chosen ?? Limits.regionBytes(leastCapacity: capacities.filter { $0 > 0 }.min() ?? 0)
         guard let halving = placement.halvings[route.region], halving.epoch == route.epoch else {
             return usual
         }
@@ -33,6 +32,7 @@ extension Shard {
     mutating func noteLoops(_ times: [Duration], at now: Now) {
         placement.loops.note(times, at: now.instant, window: settings.loadWindow)
         state.store.loads.loops = placement.loops.uses
+        placement.merges.note(state.store.loads, at: now.instant)
         // A store with one region has no sweeps.
         guard !state.isSplit else { return }
         withFirst(at: now) { region, now, state in
