@@ -24,6 +24,7 @@ extension Gateway {
         case .indexes(let table): stepIndexes(.changed(table), at: now, into: &effects)
         case .overdueLock(let lock, let primary):
             resolve(lock, primary: primary, at: now, into: &effects)
+        case .returned(let notice): finish(returned: notice, at: now, into: &effects)
         case .overdueIntent(let intent): resolve(intent, at: now, into: &effects)
         case .oracle(let call): askOracle(call, at: now, into: &effects)
         case .tokens(let copy): adopt(copy, at: now, into: &effects)

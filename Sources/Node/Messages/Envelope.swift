@@ -9,6 +9,7 @@ package import Placement
 internal import Raft
 package import Replication
 package import TokenRules
+package import Transactions
 
 package struct UnitAddress: Hashable, Sendable {
     package enum Unit: UInt8, Hashable, Sendable {
@@ -85,6 +86,10 @@ package struct RegionRequest: Sendable {
     /// Identifies a request among those of its requester.
     package typealias Number = UInt64
 
+    /// The number of a `CommitStep.finishLater` whose sender waits for no reply. A store that
+    /// cannot carry it out has its own gateway send an ordinary finish.
+    package static let numberOfNotices = Number.max
+
     package var number: Number
     /// When the requester stops waiting. Between stores it is sent as the remaining time.
     package var deadline: Instant
@@ -108,6 +113,13 @@ package struct RegionRequest: Sendable {
         self.commands = commands
         self.rule = rule
         self.route = route
+    }
+
+    package var notice: CommitStep? {
+        guard number == Self.numberOfNotices, case .commitStep(let step) = commands[0] else {
+            return nil
+        }
+        return step
     }
 }
 

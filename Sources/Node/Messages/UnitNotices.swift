@@ -36,7 +36,9 @@ package enum GatewayNotice: Sendable {
     indirect case indexes(IndexTable)
     /// From a leader of the same core: the lock has outlived its time to live.
     indirect case overdueLock(LockID, primary: LockID)
-    /// The same for the intent of a range delete that spans regions.
+    /// From a shard of the same core, which could not carry out this notice.
+    indirect case returned(CommitStep)
+    /// Like `overdueLock`, for the intent of a range delete that spans regions.
     indirect case overdueIntent(DeletionIntent)
     /// From a leader of the same core, for which the gateway asks region 1 for timestamps.
     indirect case oracle(OracleCall)

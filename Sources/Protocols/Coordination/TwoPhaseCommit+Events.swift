@@ -21,6 +21,8 @@ extension TwoPhaseCommit {
 
     package enum Effect: Hashable, Sendable {
         case send(CommitStep)
+        /// Like `send`, but it gets no outcome.
+        case notify(CommitStep)
         case ask(TimestampStep)
         /// The outcomes of all steps so far are no longer needed.
         case withdrawSteps

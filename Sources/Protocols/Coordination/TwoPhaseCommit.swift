@@ -51,6 +51,11 @@ package struct TwoPhaseCommit: Sendable {
     /// Whether the client was answered directly after the prewrites.
     package private(set) var hasCommittedAsync = false
 
+    /// See `Prewrite.mayOmitIntents`.
+    package var mayOmitIntents = false
+    /// Whether it ends with its answer to a small commit, and leaves the finishes to the leaders.
+    package var sendsNotices = false
+
     package init(_ plan: CommitPlan) {
         var plan = plan
         allowsAsyncCommit = plan.allowsAsyncCommit
@@ -177,6 +182,7 @@ package struct TwoPhaseCommit: Sendable {
             var prewrite = attempt.nextPrewrite(of: plan, branch)
             let isHighest = attempt.nextPart == anchors.count && !plan.isPrimaryHighest
             prewrite.canWait = isAtOnce ? isHighest : isAlone
+            prewrite.mayOmitIntents = mayOmitIntents
             effects.append(.send(.prewrite(prewrite)))
         }
     }
@@ -358,14 +364,14 @@ package struct TwoPhaseCommit: Sendable {
 
     private mutating func sendVerdicts(_ verdict: Verdict, _ effects: inout [Effect]) {
         while isSmall || attempt.stepsInFlight < Limits.partsInFlight, !attempt.locked.isEmpty {
-            attempt.stepsInFlight += 1
             let id = lock(attempt.locked.removeFirst())
+            var step = CommitStep.finish(id, verdict, outcome: [])
             if isSmall, case .committed(let version) = verdict {
-                let record = id.part == 0 ? attempt.record : []
-                effects.append(.send(.finishLater(id, version, outcome: record)))
-            } else {
-                effects.append(.send(.finish(id, verdict, outcome: [])))
+                step = .finishLater(id, version, outcome: id.part == 0 ? attempt.record : [])
             }
+            let isNotice = sendsNotices && hasCommittedAsync
+            effects.append(isNotice ? .notify(step) : .send(step))
+            if !isNotice { attempt.stepsInFlight += 1 }
         }
         guard attempt.stepsInFlight == 0 else { return }
         plan?.separateName()

@@ -19,7 +19,11 @@ extension Gateway {
         // The parts of several large transactions would share log entries that stall the event
         // loop. The waiting ones hold no locks, so the running one never waits for them.
         let isLarge = plan.byteCount / Limits.partsInFlight > commitLimits.bytes
-        let work = TwoPhaseCommit(plan)
+        var work = TwoPhaseCommit(plan)
+        // Only a reply can tell a limited caller's gateway what a finish has cost.
+        let bill = requests[exchange]?.context.bill ?? Bill()
+        work.mayOmitIntents = isUpgraded
+        work.sendsNotices = isUpgraded && !bill.hasRates && !bill.paysForWrites
         guard
             let (handle, mustWait) = commits.admit(
                 work, of: exchange, until: deadline,
@@ -57,6 +61,7 @@ extension Gateway {
             case .send(let step):
                 let deadline = commitLimits.deadline(of: step, ofClient: client, at: now.instant)
                 send(.commitStep(step), for: .commit(handle), until: deadline, into: &effects)
+            case .notify(let step): deliveries.notify(step, by: routing, into: &effects)
             case .ask(let step):
                 let deadline = max(now.instant + commitLimits.stepTimeout, client)
                 send(.timestamps(step), for: .commit(handle), until: deadline, into: &effects)
@@ -106,6 +111,12 @@ extension Gateway {
     ) {
         guard let step = resolvers.begin(lock, primary: primary) else { return }
         send(step, resolving: lock, at: now, into: &effects)
+    }
+
+    /// Sends a notice as an ordinary finish, which searches for the leader.
+    mutating func finish(returned notice: CommitStep, at now: Now, into effects: inout Effects) {
+        guard let lock = notice.lock, resolvers.begin(lock, primary: lock) != nil else { return }
+        send(notice.atOnce, resolving: lock, at: now, into: &effects)
     }
 
     mutating func continueResolution(

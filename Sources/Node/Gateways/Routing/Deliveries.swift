@@ -77,12 +77,29 @@ package struct Deliveries: Sendable {
             let (request, target) = parcels[handle]?.request(
                 as: handle, to: other, by: routing, at: now)
         else { return }
+        post(request, to: target, into: &effects)
+    }
+
+    @inline(__always)
+    private mutating func post(
+        _ request: consuming RegionRequest, to target: UnitAddress, into effects: inout Effects
+    ) {
         guard target.store == nil, request.sharesEnvelope else {
             let envelope = Envelope(from: address, to: target, body: .request(request))
             return effects.append(.send(envelope))
         }
         envelopes.add(request, from: address, to: target)
         if envelopes.isFull { sendEnvelopes(into: &effects) }
+    }
+
+    /// Sends a step that gets no reply.
+    mutating func notify(_ step: CommitStep, by routing: RoutingTable, into effects: inout Effects) {
+        let command = Command.commitStep(step)
+        let route = routing.regions.route(of: command)
+        let notice = RegionRequest(
+            number: RegionRequest.numberOfNotices, deadline: now + Limits.commitStepTimeout,
+            commands: [command], route: route)
+        post(notice, to: routing.target(of: command, by: route), into: &effects)
     }
 
     package mutating func sendEnvelopes(into effects: inout Effects) {

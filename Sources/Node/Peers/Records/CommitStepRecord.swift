@@ -19,6 +19,7 @@ enum CommitStepRecord {
                 TransactionRecord.append(prewrite.work, 4, to: &bytes)
                 bytes.appendField(5, bool: prewrite.canWait)
                 bytes.appendField(11, bool: prewrite.isAsync)
+                bytes.appendField(20, bool: prewrite.mayOmitIntents)
                 for key in prewrite.secondaries { bytes.appendField(12, optionalBytes: key.bytes) }
                 bytes.appendField(13, optionalVarint: prewrite.revisedAt?.rawValue)
                 bytes.appendField(40, writes: prewrite.writes)
@@ -73,7 +74,7 @@ enum CommitStepRecord {
         var (id, primary): (LockID?, LockID?) = (nil, nil)
         var (kind, verdict): (UInt64, UInt64) = (0, 0)
         var work = Transaction(then: [])
-        var (canWait, isAsync, isLater) = (false, false, false)
+        var (canWait, isAsync, isLater, mayOmitIntents) = (false, false, false, false)
         var secondaries: [Key] = []
         var (version, outcome, count) = (Timestamp.zero, Bytes(), 0)
         var revisedAt: Timestamp?
@@ -103,6 +104,7 @@ enum CommitStepRecord {
                 let claims = try ClaimRecord(reading: reader.message(field))
                 let isProbe = field.number == 18
                 return .commitStep(isProbe ? .probe(claims.probe) : .listCells(claims.listing))
+            case 20: mayOmitIntents = try reader.bool(field)
             case 40: writes = try reader.writes(field)
             case 105: isLater = try reader.bool(field)
             default: try reader.skip(field)
@@ -123,6 +125,7 @@ enum CommitStepRecord {
             var prewrite = Prewrite(id: id, primary: primary, work: work, canWait: canWait)
             (prewrite.isAsync, prewrite.secondaries) = (isAsync, secondaries)
             (prewrite.revisedAt, prewrite.writes) = (revisedAt, writes)
+            prewrite.mayOmitIntents = mayOmitIntents
             if storesResults { prewrite.positions = positions }
             return .commitStep(.prewrite(prewrite))
         case (.heartbeat, let id?, _): return .commitStep(.heartbeat(id))

@@ -77,6 +77,10 @@ extension Region {
             return
         }
         guard let request = shard.remove(place.request) else { return }
+        if let notice = request.notice {
+            if case .refused = outcome { shard.tellOwnGateway(.returned(notice)) }
+            return
+        }
         let cost = request.watch.cost(at: shard.now)
         if let refused {
             return reply(request.number, refused, to: request.requester, cost: cost, on: &shard)

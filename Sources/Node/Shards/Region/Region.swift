@@ -184,6 +184,8 @@ struct Region {
         _ request: RegionRequest, from requester: UnitAddress, at now: Now,
         on shard: inout ShardState
     ) {
+        // The locks bound the number of notices.
+        let requester = request.number == RegionRequest.numberOfNotices ? shard.address : requester
         if requester.store != nil, shard.peerRequestCount >= Limits.requestsFromPeers {
             return refuse(
                 request, from: requester, .overloaded(resource: .peerRequests), on: &shard)

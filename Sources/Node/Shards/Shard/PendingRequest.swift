@@ -38,6 +38,8 @@ package struct PendingRequest: Sendable {
     var stopped: StoppedWrites?
     /// The keys of the writes of a batch that were returned for a commit in two phases.
     var blockedKeys: Set<Key>?
+    /// See `RegionRequest.notice`.
+    @Rare var notice: CommitStep?
     /// The size of the values that its writes return.
     private var answerBytes = 0
 
@@ -55,6 +57,7 @@ package struct PendingRequest: Sendable {
         (payer, workMax, grant) = (request.payer, request.workMax, request.grant)
         watch = Stopwatch(in: isRead ? .replicate : .queue, at: now)
         if isRead { reads = request }
+        if let step = request.notice { notice = step }
     }
 
     /// It is `mutating` only so that the request is read in place.

@@ -117,6 +117,7 @@ extension Shard {
     /// A local gateway also learns where the keys are, if this store does not have them.
     mutating func refuse(misrouted request: RegionRequest, from requester: UnitAddress, at now: Now)
     {
+        if let notice = request.notice { return state.tellOwnGateway(.returned(notice)) }
         var regions: [RegionDescriptor] = []
         for command in request.commands where regions.count < Limits.regionsPerRefusal {
             let room = Limits.regionsPerRefusal - regions.count

@@ -103,6 +103,7 @@ struct ShardState {
     ) -> PendingRequest.Handle {
         let handle = requests.insert(
             PendingRequest(request, from: requester, in: currentRegion, at: now))
+        guard request.number != RegionRequest.numberOfNotices else { return handle }
         names[RequestName(requester, request.number)] = handle
         if requester.store != nil {
             peerRequestCount += 1
@@ -114,6 +115,7 @@ struct ShardState {
     mutating func remove(_ handle: PendingRequest.Handle) -> PendingRequest? {
         guard let requester = requests[handle]?.requester, let number = requests[handle]?.number
         else { return nil }
+        guard number != RegionRequest.numberOfNotices else { return requests.remove(handle) }
         names[RequestName(requester, number)] = nil
         if requester.store != nil { peerRequestCount -= 1 }
         return requests.remove(handle)

@@ -143,9 +143,10 @@ package struct ReplicaRead: Hashable, Sendable {
         if footprint.ranges.isEmpty, let key = footprint.keys.first,
             footprint.keys.allSatisfy({ $0 == key })
         {
-            // A lock that may write the key has an intent, which is stored as its newest version.
+            // A lock that may write the key has an intent, which is stored as its newest version,
+            // or the record names the key.
             let newest = try source.newestVersion(of: key, isWanted)
-            if newest != .newest {
+            if newest != .newest, try !isHidden(key, by: record, in: source) {
                 return Proof(
                     complete: max(proof.complete, newest), isNewest: true, isOfNewestRecord: true)
             }
@@ -165,6 +166,15 @@ package struct ReplicaRead: Hashable, Sendable {
             proof.isNewest = false
         }
         return proof
+    }
+
+    /// Whether a lock may write the key without an intent.
+    private func isHidden(
+        _ key: Key, by record: ClosedVersion, in source: Source
+    ) throws(Ending) -> Bool {
+        guard record.hiddenKeys.mayContain(key) else { return false }
+        guard !leavesLocksToLeader else { return true }
+        return try source.locks().contains { $0.written.contains(key) }
     }
 
     /// The records of one region in one view.

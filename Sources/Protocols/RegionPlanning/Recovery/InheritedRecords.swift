@@ -43,7 +43,11 @@ struct InheritedRecords {
         guard !keys.isEmpty else { return }
         ExpiryIndex.addBacklog(keys, of: group.records, to: &batch)
         for lock in try PartLock.all(of: source.versionedRange, in: view, tier: .disk) ?? [] {
-            guard let part = lock.part(in: keys), part != lock else { continue }
+            guard var part = lock.part(in: keys), part != lock || !lock.values.isEmpty else {
+                continue
+            }
+            // The region has no closed version that could name these keys.
+            part.storeIntents(into: &batch)
             batch.put(.raw, part.id.lockKey, part.encoded)
         }
     }
@@ -56,6 +60,7 @@ extension PartLock {
     fileprivate func part(in keys: KeyRange) -> PartLock? {
         var part = self
         part.written = written.filter(keys.contains)
+        part.values = zip(written, values).filter { keys.contains($0.0) }.map(\.1)
         part.footprint = Transaction.Footprint(
             keys: footprint.keys.filter(keys.contains),
             ranges: footprint.ranges.map(keys.intersection).filter { !$0.isEmpty })

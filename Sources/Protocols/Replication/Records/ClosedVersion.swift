@@ -20,6 +20,8 @@ package struct ClosedVersion: Hashable, Sendable {
     package var isNewest: Bool
     /// No lock of that log commits at or below this version; nil if it has no locks.
     package var oldestLock: Timestamp?
+    /// The `PartLock.hiddenKeys` of the locks that remain after this entry.
+    package var hiddenKeys: KeyBits = []
     /// The log was committed up to this index when the entry with the record was proposed.
     package var committed: LogIndex = 0
 
@@ -65,10 +67,11 @@ package struct ClosedVersion: Hashable, Sendable {
         bytes.appendField(4, bool: isNewest)
         bytes.appendField(5, optionalVarint: oldestLock?.rawValue)
         bytes.appendField(6, varint: committed)
+        bytes.appendField(7, varint: hiddenKeys.rawValue)
         return SystemSpace.record(bytes)
     }
 
-    private static let byteCountMax = 48
+    private static let byteCountMax = 60
 
     package init(decoding value: Bytes) throws(DecodeError) {
         self.init()
@@ -82,6 +85,7 @@ package struct ClosedVersion: Hashable, Sendable {
             case 4: isNewest = try reader.bool(field)
             case 5: oldestLock = Timestamp(rawValue: try reader.varint(field))
             case 6: committed = try reader.varint(field)
+            case 7: hiddenKeys = KeyBits(rawValue: try reader.varint(field))
             default: try reader.skip(field)
             }
         }

@@ -12,6 +12,8 @@ package import Storage
 /// What a stored part has locked, as the leader that has decided its prewrite remembers it.
 package struct KeptIntents: Hashable, Sendable {
     let writes: PendingWrites
+    /// See `PartLock.values`.
+    let areInLock: Bool
     /// See `PartLock.name`.
     let name: Key?
     /// See `PartLock.results`.
@@ -37,6 +39,13 @@ package enum FinishRule {
         // A piece that a recovery has cut from the primary has its results, but not its name.
         guard lock.name == nil || !lacksOutcome(id, verdict, lock.results, outcome) else {
             return StepDecision(.undecided)
+        }
+        guard lock.values.isEmpty else {
+            var writes = PendingWrites()
+            for (key, write) in zip(lock.written, lock.values) { writes.write(key, write) }
+            let kept = KeptIntents(
+                writes: writes, areInLock: true, name: lock.name, results: lock.results)
+            return decide(id, verdict, outcome: outcome, from: kept, records: records)
         }
         let done = try committedCount(of: lock, in: view, limits)
         let verdict = done == 0 ? verdict : .committed(try version(of: lock.written[0], in: view))
@@ -76,7 +85,9 @@ package enum FinishRule {
         if case .committed(let version) = verdict {
             commit(writes, at: version, records, &decision)
         }
-        for key in writes.order { decision.batch.delete(.raw, Intent.key(of: key)) }
+        for key in writes.order where !kept.areInLock {
+            decision.batch.delete(.raw, Intent.key(of: key))
+        }
         unlock(id, verdict, name: kept.name, kept.results, outcome, &decision.batch)
         return decision
     }

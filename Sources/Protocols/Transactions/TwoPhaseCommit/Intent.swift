@@ -3,7 +3,8 @@
 ///     value … | number, 8 bytes big-endian | form | 0x04 | 0x00
 ///
 /// It is stored as version `newest` of its key. A latest read therefore finds it with the one
-/// search that it needs anyway, on any core, and a read at a timestamp steps over it. Frozen.
+/// search that it needs anyway, on any core, and a read at a timestamp steps over it. The lock of a
+/// small part has these records instead (`PartLock.values`). Frozen.
 package import Base
 
 package enum Intent {

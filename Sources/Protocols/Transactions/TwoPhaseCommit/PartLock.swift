@@ -90,8 +90,10 @@ package struct PartLock: Hashable, Sendable {
     package var footprint: Transaction.Footprint
     /// The `OutcomeSpace.prefix` of the request, in the primary part of a named request.
     package var name: Key?
-    /// The keys that have an intent.
+    /// The keys that the part writes. Each has an `Intent`, unless the lock has `values`.
     package var written: [Key] = []
+    /// What a small part of an async commit writes, in the order of `written`.
+    package var values: [PendingWrites.Write] = []
     /// The size of the log entry that will commit the part, approximately.
     package var commitBytes = 0
     /// A timestamp that was issued after readers could see the lock. If all parts have one, the
@@ -109,6 +111,16 @@ package struct PartLock: Hashable, Sendable {
         self.primary = primary
         self.footprint = footprint
         self.name = name
+    }
+
+    /// The written keys that a read finds without an intent.
+    package var hiddenKeys: KeyBits { values.isEmpty ? [] : KeyBits(of: written) }
+
+    /// Gives the keys intents instead of the values.
+    package mutating func storeIntents(into batch: inout WriteBatch) {
+        for (key, write) in zip(written, exchange(&values, with: [])) {
+            batch.put(.raw, Intent.key(of: key), Intent.encode(write))
+        }
     }
 
     /// Whether the lock has keys on both sides of a border.
@@ -136,10 +148,11 @@ package struct PartLock: Hashable, Sendable {
         }
         for keys in [footprint.keys, footprint.ranges.map(\.start), ends, written] { append(keys) }
         // Only a cluster with several regions has these fields.
-        if let minCommit {
-            bytes.appendUInt64(minCommit.rawValue)
+        if minCommit != nil || !values.isEmpty {
+            bytes.appendUInt64(minCommit?.rawValue ?? 0)
             append(secondaries)
-            if !results.isEmpty { bytes.appendPrefixed(results) }
+            if !results.isEmpty || !values.isEmpty { bytes.appendPrefixed(results) }
+            for write in values { bytes.appendPrefixed(Intent.encode(write)) }
         }
         return SystemSpace.record(bytes)
     }
@@ -163,9 +176,13 @@ package struct PartLock: Hashable, Sendable {
         footprint = Transaction.Footprint(keys: keys, ranges: ranges)
         written = try readKeys()
         if !cursor.isAtEnd {
-            minCommit = Timestamp(rawValue: try cursor.readUInt64())
+            let version = Timestamp(rawValue: try cursor.readUInt64())
+            minCommit = version == .zero ? nil : version
             secondaries = try readKeys()
             if !cursor.isAtEnd { results = try cursor.readPrefixed() }
+        }
+        if !cursor.isAtEnd {
+            for _ in written { values.append(try Intent.decode(cursor.readPrefixed())) }
         }
         try cursor.expectEnd()
     }

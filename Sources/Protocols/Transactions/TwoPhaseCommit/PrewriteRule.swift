@@ -19,6 +19,8 @@ package struct Prewrite: Hashable, Sendable {
     package var canWait: Bool
     /// Whether the lock gets a `minCommit`, provided that the part allows an async commit.
     package var isAsync = false
+    /// Whether a small async part may have its values in its lock, which all stores understand.
+    package var mayOmitIntents = false
     /// The anchors of the parts from 1 on, in the primary part of an async commit.
     package var secondaries: [Key] = []
     /// Set in an async commit that records its outcome: where the results of the part belong in
@@ -138,11 +140,18 @@ package struct Prewrite: Hashable, Sendable {
         lock.written = writes.order
         lock.commitBytes = writes.storedBytes + 2 * id.lockKey.bytes.count
         if lock.name != nil { lock.commitBytes += Limits.outcomeBytes }
-        for (key, write) in zip(writes.order, writes.values) {
+        // The probes of a unique index read intents.
+        let omitsIntents =
+            mayOmitIntents && isAsync && part.isUnconditional
+            && writes.storedBytes <= min(Limits.smallPartBytes, reader.limits.keptIntentBytes)
+            && writes.entries?.unique.isEmpty != false
+        if omitsIntents { lock.values = writes.values }
+        for (key, write) in zip(writes.order, writes.values) where !omitsIntents {
             let stored = Intent.key(of: key)
             lock.commitBytes += stored.bytes.count
             decision.batch.put(.raw, stored, Intent.encode(write))
         }
+        decision.hiddenKeys = lock.hiddenKeys
         let firstEntry = decision.batch.count
         lock.commitBytes += writes.storeIntentEntries(into: &decision.batch)
         decision.intentEntries = firstEntry..<decision.batch.count
@@ -155,7 +164,7 @@ package struct Prewrite: Hashable, Sendable {
         decision.reservedBytes = lock.commitBytes
         (decision.freesSpace, decision.cost) = (writes.areDeletions, writes.cost)
         if writes.storedBytes <= reader.limits.keptIntentBytes, writes.count <= Limits.keysPerPart {
-            decision.intents = KeptIntents(writes: writes, name: lock.name)
+            decision.intents = KeptIntents(writes: writes, areInLock: omitsIntents, name: lock.name)
         }
         return decision
     }
@@ -181,6 +190,8 @@ package struct StepDecision: Hashable, Sendable {
     package var namedRanges: [KeyRange] = []
     /// See `PartLock.results`.
     package private(set) var results: Bytes = []
+    /// See `PartLock.hiddenKeys`.
+    package fileprivate(set) var hiddenKeys: KeyBits = []
     /// What a small prewrite has written.
     @Rare package var intents: KeptIntents?
 

@@ -65,7 +65,7 @@ extension StepDecision {
         guard let kept = intents, let sections = kept.writes.entries?.sections else { return }
         var writes = kept.writes
         writes.entries = PendingEntries(noneIn: sections)
-        intents = KeptIntents(writes: writes, name: kept.name)
+        intents = KeptIntents(writes: writes, areInLock: false, name: kept.name)
     }
 }
 

@@ -28,6 +28,7 @@ package struct Inspection: Hashable, Sendable {
                 lock.footprint.keys.contains(key)
                     || lock.footprint.ranges.contains { $0.contains(key) }
             }
+            report.hasIntent = locks.contains { $0.written.contains(key) }
             try addVersions(of: key, with: reader, to: &report)
         }
         locks.sort { ($0.id.start, $0.id.part) < ($1.id.start, $1.id.part) }

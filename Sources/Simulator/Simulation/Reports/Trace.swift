@@ -298,6 +298,7 @@ struct TraceHash {
         case .upgraded: mix(162)
         case .indexes: mix(192)
         case .overdueLock(let id, _): mix(61, id.start.rawValue)
+        case .returned(let notice): mix(163, notice.lock?.start.rawValue ?? 0)
         case .overdueIntent(let intent): mix(65, intent.id.number)
         case .oracle(let call): mix(71, call.grant?.first.rawValue ?? 0)
         case .tokens, .tokenAnswer, .tokensUsed: mix(152)

@@ -166,6 +166,7 @@ extension GatewayNotice {
         case .upgraded: "upgraded"
         case .indexes: "the table of indexes"
         case .overdueLock(let id, _): "overdue lock \(id.start.rawValue)/\(id.part)"
+        case .returned(let notice): "returned \(notice.scenarioName)"
         case .overdueIntent(let intent): "overdue intent \(intent.keys.shown)"
         case .oracle(let call): call.shown
         case .tokens(let copy): "tokens of \(copy.table.revision)"

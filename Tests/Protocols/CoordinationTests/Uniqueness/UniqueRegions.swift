@@ -175,6 +175,7 @@ final class ScheduledCommit {
             switch effect {
             case .send(let step): steps.append(.commitStep(step))
             case .ask(let step): steps.append(.timestamps(step))
+            case .notify(let step): Issue.record("\(step) is sent as a notice")
             case .withdrawSteps: steps = []
             case .needsRegions: step(.regions(regions.map))
             case .answer(let outcome): answer = outcome

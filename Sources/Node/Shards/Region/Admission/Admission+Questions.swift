@@ -24,7 +24,7 @@ extension Admission {
     /// Whether a write of this versioned key may have a timestamp, and no applied entry yet.
     func isBeingWritten(_ key: Key, on work: borrowing CoreWork) -> Bool {
         work.latches.isWritten(work.latches.slot(ofVersioned: key)) || gate.isRunning(on: key)
-            || locks.hasAsyncClaim(on: key)
+            || locks.hasAsyncWrite(of: key)
     }
 
     /// Whether the latches alone answer `isBeingWritten`.

@@ -377,6 +377,10 @@ package struct Admission: Sendable {
 
     mutating func noteEnding(_ id: LockID) { locks.noteEnding(id) }
 
+    mutating func noteFinish(of id: LockID, isLogged: Bool) {
+        locks.noteFinish(of: id, isLogged: isLogged)
+    }
+
     package mutating func noteStored(_ id: LockID, at now: Instant) {
         locks.noteStored(id, at: now)
     }

@@ -7,7 +7,7 @@
 /// reader, because their records lack the modes of key locks. They may overlap each other.
 ///
 /// The time to live is only kept here, on the monotonic clock: a heartbeat costs no log entry, and
-/// a new leader gives every coordinator the full time to find it.
+/// a new leader gives a coordinator the full time to find it, unless the locks can decide alone.
 package import Base
 internal import Messages
 internal import Replication
@@ -17,7 +17,7 @@ package struct LockTable: Sendable {
     package struct Entry: Sendable {
         var lock: PartLock
         let access: KeyAccess
-        /// The keys with an intent, if an earlier leader has stored the lock.
+        /// The written keys, if an earlier leader has stored the lock.
         let inheritedWrites: KeySet?
         /// The prewrite that has claimed the lock; nil once the lock is stored.
         var claimant: WriteTask.Handle?
@@ -32,6 +32,10 @@ package struct LockTable: Sendable {
         var isEnding = false
         /// nil for a large or a revised part, and for one that an earlier leader has locked.
         var intents: KeptIntents?
+        /// See `PartLock.hiddenKeys`.
+        fileprivate var hiddenKeys: KeyBits
+        /// Whether its finish is in the next log entry, or in an earlier one.
+        fileprivate var isFinishLogged = false
         fileprivate var caller = Headroom.Caller.withoutToken
 
         /// - Parameter work: nil for the lock of an earlier leader.
@@ -40,8 +44,8 @@ package struct LockTable: Sendable {
                 .init(keys: lock.footprint.keys.ascending, ranges: lock.footprint.ranges))
             access = work.map { KeyAccess(keys, of: $0) } ?? KeyAccess(exclusive: keys)
             inheritedWrites = work == nil ? KeySet(.init(keys: lock.written)) : nil
-            self.lock = lock
-            self.lock.written = []
+            (self.lock, hiddenKeys) = (lock, lock.hiddenKeys)
+            (self.lock.written, self.lock.values) = ([], [])
             self.lock.footprint = Transaction.Footprint(keys: keys.keys, ranges: keys.ranges)
         }
 
@@ -84,6 +88,12 @@ package struct LockTable: Sendable {
         entries.handles.reduce(0) { $0 + (entries[$1]?.lock.commitBytes ?? 0) }
     }
     var oldestStart: Timestamp? { byID.keys.lazy.map(\.start).min() }
+    /// The keys that are locked without an intent once the next log entry is applied.
+    var hiddenKeys: KeyBits {
+        byID.values.reduce([]) {
+            entries[$1]?.isFinishLogged == false ? $0.union(entries[$1]?.hiddenKeys ?? []) : $0
+        }
+    }
 
     func contains(_ id: LockID) -> Bool { byID[id] != nil }
     func contains(_ handle: Handle) -> Bool { entries.contains(handle) }
@@ -94,7 +104,9 @@ package struct LockTable: Sendable {
         generation += 1
         for lock in stored {
             add(Entry(lock, of: nil))
-            noteStored(lock.id, at: now)
+            // The notice of its commit may have gone to the earlier leader.
+            let life = lock.minCommit == nil ? timeToLive : min(timeToLive, Limits.finishPatience)
+            extend(lock.id, by: life, at: now)
         }
         return waiting
     }
@@ -188,11 +200,11 @@ package struct LockTable: Sendable {
         return keys.ranges.isEmpty && keys.count <= Limits.keysDecidedInline
     }
 
-    /// Whether an async commit may have a timestamp for the key, but no stored intent yet.
-    func hasAsyncClaim(on key: Key) -> Bool {
+    /// Whether an async commit may have a timestamp for the key, and no intent that shows it.
+    func hasAsyncWrite(of key: Key) -> Bool {
         !isEmpty
             && writers(of: KeySet(Transaction.Footprint(keys: [key]))).contains {
-                entries[$0]?.isAsync == true && !isStored($0)
+                isStored($0) ? entries[$0]?.hiddenKeys.isEmpty == false : entries[$0]?.isAsync == true
             }
     }
 
@@ -256,6 +268,11 @@ package struct LockTable: Sendable {
             entries[handle]?.lock.minCommit = part.minCommit
         }
         entries[handle]?.lock.results = decision.results
+        entries[handle]?.hiddenKeys = decision.hiddenKeys
+    }
+
+    mutating func noteFinish(of id: LockID, isLogged: Bool) {
+        if let handle = byID[id] { entries[handle]?.isFinishLogged = isLogged }
     }
 
     mutating func noteEnding(_ id: LockID) {
@@ -277,9 +294,9 @@ package struct LockTable: Sendable {
         extend(id, at: now)
     }
 
-    mutating func extend(_ id: LockID, at now: Instant) {
+    mutating func extend(_ id: LockID, by life: Duration? = nil, at now: Instant) {
         guard let handle = byID[id], entries[handle]?.claimant == nil else { return }
-        let end = now + timeToLive
+        let end = now + (life ?? timeToLive)
         entries[handle]?.expiresAt = end
         entries[handle]?.checkAt = end
         nextCheck = min(nextCheck, end)

@@ -136,6 +136,9 @@ extension Region {
             let outcome = refusal.map { .refused($0) } ?? decided
             shard.counters.count(command, outcome)
             if case .restore(let step) = command { settle(step, isApplied: refusal == nil) }
+            if refusal != nil, case .commitStep(let step) = command, let id = step.lock {
+                admission.noteFinish(of: id, isLogged: false)
+            }
             if refusal == nil {
                 switch command {
                 case .commitStep(let step):

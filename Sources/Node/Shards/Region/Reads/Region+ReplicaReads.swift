@@ -19,8 +19,8 @@ extension Region {
         let oldestLock = admission.locks.isEmpty ? nil : admission.locks.oldestStart
         let isSettled = proposals.countInFlight == 0
         let record = leader.closing.take(
-            closing: version, in: term, oldestLock: oldestLock, applied: applied,
-            isSettled: isSettled)
+            closing: version, in: term, oldestLock: oldestLock,
+            hiddenKeys: admission.locks.hiddenKeys, applied: applied, isSettled: isSettled)
         if let record { proposals.put(ClosedVersion.key(of: group), record.encoded) }
     }
 
@@ -42,7 +42,9 @@ extension Region {
 
     /// Gives the child of a split its copy of the record.
     mutating func inheritClosedVersion(of child: RegionDescriptor, in command: inout WriteBatch) {
-        guard !child.versionedRange.isEmpty, let record = leader.closing.written else { return }
+        var record = leader.closing.written ?? ClosedVersion()
+        record.hiddenKeys = admission.locks.hiddenKeys
+        guard !child.versionedRange.isEmpty, record != ClosedVersion() else { return }
         command.put(.raw, ClosedVersion.key(of: child.route.region), record.encoded)
     }
 

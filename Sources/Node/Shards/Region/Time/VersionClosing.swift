@@ -56,14 +56,15 @@ package struct VersionClosing: Sendable {
     ///   - isSettled: whether that includes all earlier entries. One such entry repeats the record,
     ///     so that a replica finds the last change committed after a crash.
     package mutating func take(
-        closing version: Timestamp?, in term: Term, oldestLock: Timestamp?, applied: LogIndex,
-        isSettled: Bool
+        closing version: Timestamp?, in term: Term, oldestLock: Timestamp?,
+        hiddenKeys: KeyBits = [], applied: LogIndex, isSettled: Bool
     ) -> ClosedVersion? {
         guard version != nil || oldestLock != nil else { return nil }
         closed = max(closed, version ?? .zero)
         var record = ClosedVersion(
             closed, term: term, isNewest: version != nil && newest <= closed,
             oldestLock: oldestLock)
+        record.hiddenKeys = hiddenKeys
         let isChanged = record != written
         guard isChanged || isSettled && !isRepeated else { return nil }
         (written, isRepeated) = (record, !isChanged)

@@ -79,6 +79,8 @@ extension Region {
         if let bill { shard.note(bill, by: write) }
         if case .prewrite(let prewrite) = step {
             noteLocked(by: prewrite, decision, task.command, at: now, on: &shard)
+        } else {
+            admission.noteFinish(of: id, isLogged: true)
         }
         proposals.add { $0.append(decision.batch) }
         noteFinish(decision)
