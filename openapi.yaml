@@ -2448,10 +2448,9 @@ paths:
         lists. If no region starts at the key, nothing changes, so the request can be repeated. Any node
         accepts it. Requests for the keys of both regions wait for a moment.
 
-        The two may have at most 1 MiB together, and the setting `replicas` must be set
-        (`membership_conflict`). A merge needs a moment without a write or a lock in both regions. If none
-        comes in time, the response is `outcome_unknown`; repeat the request. After the first merge no node can
-        return to a version in which every store has every region.
+        No key is copied, but the smaller region first moves to the stores of the larger one. Together they must
+        not exceed the size at which a region splits (`membership_conflict`). If the merge takes longer than the
+        request, the response is `outcome_unknown`; repeat the request.
       parameters:
         - { $ref: '#/components/parameters/Pretty' }
       requestBody:
@@ -3974,7 +3973,7 @@ components:
           format: int64
           minimum: 1
           maximum: 31536000
-          description: How long nearly empty neighbours must be without a write until they merge; 600 by default.
+          description: How long neighbours must need under 40 % of a core together until they merge; 600 by default.
         move_bytes_per_second:
           type: integer
           format: int64

@@ -48,7 +48,10 @@ package enum Failpoint: UInt8, CaseIterable, Hashable, Sendable {
 
     private var facts: Facts {
         let ofNode = frontFacts ?? unitFacts ?? storeFacts ?? lifeFacts
-        guard let facts = ofNode ?? snapshotFacts ?? mergeFacts ?? removalFacts ?? memberFacts ?? peerFacts else {
+        guard
+            let facts = ofNode ?? snapshotFacts ?? mergeFacts ?? removalFacts ?? memberFacts
+                ?? peerFacts
+        else {
             fatalError("every failpoint is in one of these tables")
         }
         return facts

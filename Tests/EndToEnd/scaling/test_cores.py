@@ -35,7 +35,7 @@ def test_connections_on_any_loop_carry_moves_and_survive_faults(cluster, start_l
         node.stop()
 
 
-def test_reads_that_fill_a_loop_split_their_region_in_the_middle(cluster):
+def test_reads_that_fill_a_loop_split_their_region_in_the_middle_until_they_end(cluster):
     """The split depends on CPU time, so the loop needs a core to itself."""
     cluster.create(3)
     node = cluster.nodes[0]
@@ -51,3 +51,10 @@ def test_reads_that_fill_a_loop_split_their_region_in_the_middle(cluster):
     border = node.get("/v1/regions")["regions"][0]["end"]
     # The border is the median of only 32 samples.
     assert 100 <= node.get(f"/v1/raw/count?end={border}")["count"] <= 900
+    cluster.configure(merge_after_seconds=5)
+
+    def has_merged():
+        return all(region["end"] != border for region in node.get("/v1/regions")["regions"])
+
+    cluster.until(has_merged, "a merge", 1, seconds=120)
+    assert node.get("/v1/raw/count")["count"] == 1000

@@ -9,7 +9,7 @@ import Storage
 import Testing
 
 @Suite struct MergeTests {
-    private let cluster = FakeCluster.active(stores: 3, bytes: 1_000)
+    private var cluster = FakeCluster.active(stores: 3, bytes: 1_000)
     /// Between the regions 2 and 3.
     private let border = FakeCluster.border(1)
 
@@ -25,172 +25,195 @@ import Testing
         return steps
     }
 
-    private func receive(_ message: MergeMessage?) throws {
-        cluster.step(.received(.merge(try #require(message)), from: StoreID(1)))
+    private func receive(_ message: MergeMessage, from store: UInt32 = 1) {
+        cluster.step(.received(.merge(message), from: StoreID(store)))
     }
 
     private func region(_ id: UInt64) throws -> RegionDescriptor {
         try #require(cluster.regions[id]).region
     }
 
-    private func freeze(_ id: UInt64, in term: Term) throws {
-        let frozen = try region(id).frozen(in: term)
-        cluster.regions[id]?.region = frozen
-        cluster.send([try #require(cluster.regions[id])], from: 1)
+    private func freeze(_ ids: UInt64..., in term: Term = 1) throws {
+        for id in ids {
+            let frozen = try region(id).frozen(in: term)
+            cluster.regions[id]?.region = frozen
+            cluster.send([try #require(cluster.regions[id])], from: 1)
+        }
+    }
+
+    private func drain(_ ids: UInt64...) throws {
+        for id in ids { receive(.answer(try region(id).route, nil)) }
     }
 
     private func beginMerge() throws {
         #expect(cluster.ask(.merge(border: border)).isInProgress)
-        cluster.wait(.milliseconds(250))
-        for id: UInt64 in [2, 3] { try receive(.answer(region(id).route, nil)) }
+        try drain(2, 3)
     }
 
-    private func part(of id: UInt64, valueBytes: Int = 1, lockBytes: Int = 0) throws
-        -> MergeMessage?
-    {
-        let (region, engine) = (try region(id), MemoryEngine())
-        let applied = SnapshotIdentity(
-            position: LogPosition(index: 10 * id, term: 1), membership: FakeCluster.membership([1]))
-        var batch = region.command
-        batch.put(
-            .meta, AppliedRecord.key(of: GroupID(id)),
-            AppliedRecord(group: GroupID(id), snapshot: applied).encoded)
-        batch.put(.raw, FakeCluster.border(Int(id) - 2), Bytes(repeating: 0, count: valueBytes))
-        if lockBytes > 0 {
-            batch.put(
-                .raw, LockHandover.key(of: GroupID(id)), Bytes(repeating: 0, count: lockBytes))
-        }
-        try engine.write(batch, sync: false)
-        return try MergePart.read(region, in: engine.view())
+    private func parts(_ ids: [UInt64] = [2, 3], lockBytes: Int = 0) throws -> MergeMessage {
+        .secured(
+            try ids.map {
+                let applied = SnapshotIdentity(
+                    position: LogPosition(index: 10 * $0, term: 1),
+                    membership: FakeCluster.membership([1]))
+                return MergePart(try region($0), applied: applied, lockBytes: lockBytes)
+            })
     }
 
-    private var seeds: [MergeSeed] {
+    private func secure(on stores: [UInt32] = [1, 2, 3]) throws {
+        for store in stores { receive(try parts(), from: store) }
+    }
+
+    private var seeds: [(seed: MergeSeed, to: UInt32)] {
         cluster.sent.compactMap {
-            if case .merge(.seed(let seed)) = $0.message { seed } else { nil }
+            if case .merge(.seed(let seed)) = $0.message { (seed, $0.to.number) } else { nil }
         }
     }
 
-    @Test func theNextDirectorDeliversTheSeedAndProvesTheEndOfTheSources() throws {
+    /// Whether the director answers the report of an old replica with its removal.
+    private func removesSource(on store: UInt32) -> Bool {
+        let before = cluster.sent.count
+        cluster.send([], replicas: [GroupID(2): ReplicaID(on: StoreID(store))], from: store)
+        return cluster.sent[before...].contains { $0.message == .removed([GroupID(2): .dissolved]) }
+    }
+
+    private func makeAutomatic(_ ids: UInt64...) {
+        for id in ids { cluster.regions[id]?.region.hasAutomaticStart = true }
+        cluster.run(seconds: 1)
+    }
+
+    @Test func theSeedStaysUntilEachHolderHasPlantedIt() throws {
         try beginMerge()
-        for id: UInt64 in [2, 3] {
-            try freeze(id, in: 1)
-            try receive(part(of: id))
-        }
-        #expect(steps(2) == [.ask(quietFor: 0), .freeze(quietFor: 0, term: 1), .read])
-        let seed = try #require(seeds.first)
+        try freeze(2, 3)
+        try secure()
+        #expect(steps(2) == [.drain, .freeze(term: 1)])
+        let seed = try #require(seeds.first).seed
         #expect(cluster.map.first?.region == seed.region && seed.start().position.index == 31)
+        #expect(cluster.map.first?.bytes == 2_000 && !seed.hasKeys)
 
         cluster.elect()
-        cluster.wait(.milliseconds(500))
-        #expect(seeds.count == 6 && seeds.last == seed)
-        let late = try #require(cluster.regions[2])
-        cluster.send([late], replicas: [GroupID(2): ReplicaID(on: StoreID(3))], from: 3)
-        #expect(cluster.map.first?.region == seed.region)
-        #expect(cluster.sent.contains { $0.message == .removed([GroupID(2): .dissolved]) })
-
         cluster.send([MapRecord(seed.region, membership: seed.membership)], from: 1)
-        cluster.elect()
-        cluster.wait(.seconds(2))
-        #expect(seeds.count == 6)
+        for store: UInt32 in [1, 2] { receive(.planted(seed.group), from: store) }
+        let count = seeds.count
+        cluster.wait(.seconds(1))
+        #expect(Set(seeds[count...].map(\.to)) == [3] && !removesSource(on: 3))
+
+        receive(.planted(seed.group), from: 3)
+        #expect(try StoredMerges.seeds(in: cluster.engine.latest).isEmpty && removesSource(on: 3))
+    }
+
+    @Test func everyPresentVoterHasToSecureTheFreezes() throws {
+        try beginMerge()
+        try freeze(2, 3)
+        try secure(on: [1, 2])
+        receive(try parts([2]), from: 3)
+        cluster.wait(.seconds(3))
+        #expect(seeds.isEmpty && steps(2).last == .thaw && steps(3).last == .thaw)
+    }
+
+    @Test func anOperatorMergesWithoutAnAbsentStoreWhichThenLosesItsSources() throws {
+        cluster.stores[3]?.isUp = false
+        cluster.run(seconds: 8)
+        try beginMerge()
+        try freeze(2, 3)
+        try secure(on: [1, 2])
+        #expect(seeds.first?.seed.holders == [StoreID(1), StoreID(2)] && removesSource(on: 3))
+    }
+
+    @Test func nothingMergesByItselfWhileAStoreIsAbsent() {
+        cluster.stores[3]?.isUp = false
+        cluster.run(seconds: 8)
+        makeAutomatic(3)
+        #expect(steps(2).isEmpty)
     }
 
     @Test func aDirectorNeitherMergesNorThawsTheFreezeOfALaterOne() throws {
         try beginMerge()
-        try freeze(2, in: 1)
+        try freeze(2)
         try freeze(3, in: 2)
-        for id: UInt64 in [2, 3] { try receive(part(of: id)) }
+        try secure()
         cluster.wait(.seconds(1))
-        #expect(seeds.isEmpty && steps(2).last == .thaw && !steps(3).contains(.thaw))
+        let thawed = cluster.sent.compactMap {
+            if case .merge(.order(let route, .thaw)) = $0.message { route } else { nil }
+        }
+        #expect(try seeds.isEmpty && thawed.contains(region(2).route))
+        #expect(try !thawed.contains(region(3).route))
     }
 
-    @Test func regionsThatAreLargerThanTheirEstimatesAreThawed() throws {
-        try beginMerge()
-        for id: UInt64 in [2, 3] {
-            try freeze(id, in: 1)
-            try receive(part(of: id, valueBytes: Limits.mergeBytes / 2))
-        }
+    @Test func anOperatorMergesUpToTheRegionSize() {
+        cluster.regions[2]?.bytes = Limits.regionBytes
+        cluster.run(seconds: 1)
         #expect(cluster.ask(.merge(border: border)).refusal == .conflict)
+        cluster.regions[2]?.bytes = Limits.regionBytes / 4 * 3
+        makeAutomatic(3)
+        #expect(steps(2).isEmpty && cluster.ask(.merge(border: border)).isInProgress)
+        #expect(steps(2) == [.drain])
+    }
+
+    @Test(arguments: [199, 200]) func regionsMergeByThemselvesIfTheyAreCalmTogether(load: Int)
+        throws
+    {
+        makeAutomatic(3)
+        for id: UInt64 in [2, 3] { receive(.calm(try region(id).route, load: load)) }
+        #expect(steps(2) == [.ask(quietFor: 600)] + (load < 200 ? [.drain] : []))
+    }
+
+    @Test mutating func theSmallerRegionMovesToTheStoresOfTheLarger() throws {
+        cluster = FakeCluster.active(stores: 5, regions: 2, bytes: 1_000) { cluster, _ in
+            cluster.regions[3]?.membership = FakeCluster.membership([3, 4, 5])
+            cluster.regions[3]?.bytes = 9_000
+        }
+        cluster.configure { $0.balances = false }
+        cluster.run(seconds: 2)
+        #expect(cluster.ask(.merge(border: border)).isInProgress)
+        cluster.run(seconds: 2)
+        #expect(cluster.voters(2) == [3, 4, 5] && cluster.voters(3) == [3, 4, 5])
+        #expect(steps(2).first == .drain)
+    }
+
+    @Test func regionsWithManyKeyLocksMergeInSmallerGroups() throws {
+        makeAutomatic(3, 4)
+        for id: UInt64 in [2, 3, 4] { receive(.calm(try region(id).route, load: 0)) }
+        try drain(2, 3, 4)
+        try freeze(4, 3, 2)
+        for store: UInt32 in [1, 2, 3] {
+            receive(try parts([2, 3, 4], lockBytes: Limits.lockBytesPerSource), from: store)
+        }
+        cluster.wait(.milliseconds(500))
+        #expect(seeds.first?.seed.sources == [GroupID(2), GroupID(3)] && steps(4).last == .thaw)
+    }
+
+    @Test func regionsThatAnEarlierAttemptFreezesDoNotStayFrozen() throws {
+        #expect(cluster.ask(.merge(border: border)).isInProgress)
+        try freeze(2, 3)
         cluster.wait(.seconds(1))
         #expect(seeds.isEmpty && steps(2).last == .thaw && steps(3).last == .thaw)
     }
 
-    @Test func keyLocksDoNotCountTowardsTheSize() throws {
-        try beginMerge()
-        for id: UInt64 in [2, 3] {
-            try freeze(id, in: 1)
-            try receive(
-                part(
-                    of: id, valueBytes: Limits.mergeBytes / 3, lockBytes: Limits.lockBytesPerSource)
-            )
-        }
-        #expect(seeds.first?.sources == [GroupID(2), GroupID(3)])
-    }
-
-    @Test func regionsWithManyKeyLocksMergeInSmallerGroups() throws {
-        for id: UInt64 in [3, 4] { cluster.regions[id]?.region.hasAutomaticStart = true }
-        cluster.run(seconds: 1)
-        for id: UInt64 in [2, 3, 4] { try receive(.answer(region(id).route, nil)) }
-        for id: UInt64 in [4, 3, 2] {
-            try freeze(id, in: 1)
-            try receive(part(of: id, lockBytes: Limits.lockBytesPerSource))
-        }
-        cluster.wait(.milliseconds(500))
-        #expect(seeds.first?.sources == [GroupID(2), GroupID(3)] && steps(4).last == .thaw)
-    }
-
-    @Test(arguments: [true, false])
-    func regionsThatAnEarlierAttemptFreezesDoNotStayFrozen(canCommit: Bool) throws {
-        #expect(cluster.ask(.merge(border: border)).isInProgress)
-        for id: UInt64 in [2, 3] { try freeze(id, in: 1) }
-        cluster.holdsWrites = !canCommit
-        for id: UInt64 in [2, 3] { try receive(part(of: id)) }
-        cluster.wait(.seconds(5))
-        #expect(seeds.isEmpty != canCommit)
-        #expect([2, 3].map { steps($0).contains(.thaw) } == [!canCommit, !canCommit])
-    }
-
-    @Test func nothingFreezesWhileRegionOneCannotCommit() throws {
+    @Test func nothingDrainsWhileRegionOneCannotCommit() throws {
         cluster.holdsWrites = true
         try beginMerge()
-        cluster.wait(.seconds(5))
-        #expect(steps(2) == [.ask(quietFor: 0)])
-    }
-
-    @Test func aRegionThatCompressesWellIsFrozenOnce() throws {
-        cluster.regions[3]?.region.hasAutomaticStart = true
-        cluster.run(seconds: 1)
-        for id: UInt64 in [2, 3] { try receive(.answer(region(id).route, nil)) }
-        try freeze(3, in: 1)
-        try receive(part(of: 3, valueBytes: Limits.mergeBytes))
-        cluster.wait(.milliseconds(500))
-        let thawed = try region(3).thawed
-        cluster.regions[3]?.region = thawed
-        cluster.run(seconds: 70)
-        #expect(steps(3).last == .thaw)
+        cluster.wait(.seconds(1))
+        #expect(steps(2).isEmpty)
     }
 
     @Test func onlyBordersThatTheClusterHasMadeGoByThemselves() {
-        cluster.regions[5]?.region.hasAutomaticStart = true
-        cluster.run(seconds: 2)
+        makeAutomatic(5)
         #expect(cluster.userRegions.filter { !steps($0).isEmpty } == [4, 5])
-        #expect(steps(4) == [.ask(quietFor: 600)])
     }
 
     @Test func messagesSurviveTheWire() throws {
         try beginMerge()
-        var messages: [MergeMessage] = []
-        for id: UInt64 in [2, 3] {
-            try freeze(id, in: 1)
-            messages.append(try #require(try part(of: id)))
-            try receive(messages.last)
-        }
+        try freeze(2, 3)
+        try secure()
         let route = try region(2).route
-        let orders: [MergeStep] = [.ask(quietFor: 3), .freeze(quietFor: 0, term: 7), .read, .thaw]
-        messages += orders.map { .order(route, $0) }
-        messages += [
-            .answer(route, nil), .answer(route, .tooLarge), .seed(try #require(seeds.first)),
+        let orders: [MergeStep] = [.ask(quietFor: 3), .drain, .freeze(term: 7), .thaw]
+        let others: [MergeMessage] = [
+            .calm(route, load: 12), .answer(route, nil), .answer(route, .indexing),
+            .secure([try region(2), try region(3)]), try parts(lockBytes: 5),
+            .seed(try #require(seeds.first).seed), .planted(GroupID(9)),
         ]
-        for message in messages {
+        for message in orders.map({ .order(route, $0) }) + others {
             let again = try Schema.placement.rewritten("placement.PlacementMessage") {
                 PlacementMessage.merge(message).append(1, to: &$0)
             }

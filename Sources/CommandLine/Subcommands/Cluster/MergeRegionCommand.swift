@@ -1,4 +1,4 @@
-/// `martlet region merge`: replaces two nearly empty neighbours by one region.
+/// `martlet region merge`: replaces two neighbours by one region.
 internal import ArgumentParser
 internal import Base
 internal import CommandSupport
@@ -14,10 +14,10 @@ struct MergeRegionCommand: AsyncParsableCommand {
               martlet region merge --raw cache/m
               martlet region merge --kv accounts/5000
 
-            The two may have at most 1 MiB together. Their requests wait for a moment, and
-            the merged region gets a new number. If no region starts at the key, nothing
-            happens. After the first merge, the nodes cannot return to a version in which
-            every store has every region.
+            No key is copied, but the smaller region first moves to the stores of the larger
+            one. Together they must not exceed the size at which a region splits. Their
+            requests wait for a moment, and the merged region gets a new number. If no region
+            starts at the key, nothing happens.
             """)
 
     @Argument(help: "The first key of the upper region.") var key: String

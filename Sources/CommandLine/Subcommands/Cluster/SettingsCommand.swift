@@ -34,7 +34,7 @@ struct SettingsCommand: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "How long nearly empty regions must be without a write until they merge, as in 10m.",
+            "How long neighbouring regions must be calm until they merge, as in 10m.",
             valueName: "time"))
     var mergeAfter: String?
 

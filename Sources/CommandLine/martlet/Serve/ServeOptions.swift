@@ -45,7 +45,7 @@ struct ServeOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Split a region that needs more disk space. Only small regions merge again. "
+            "Split a region that needs more disk space. "
                 + "[10GiB, less on small disks; in an upgraded cluster, once a split has been "
                 + "requested]",
             valueName: "size"))

@@ -93,7 +93,8 @@ package struct Deliveries: Sendable {
     }
 
     /// Sends a step that gets no reply.
-    mutating func notify(_ step: CommitStep, by routing: RoutingTable, into effects: inout Effects) {
+    mutating func notify(_ step: CommitStep, by routing: RoutingTable, into effects: inout Effects)
+    {
         let command = Command.commitStep(step)
         let route = routing.regions.route(of: command)
         let notice = RegionRequest(

@@ -75,9 +75,8 @@ enum CommitStepRecord {
         var (kind, verdict): (UInt64, UInt64) = (0, 0)
         var work = Transaction(then: [])
         var (canWait, isAsync, isLater, mayOmitIntents) = (false, false, false, false)
-        var secondaries: [Key] = []
+        var (secondaries, revisedAt) = ([Key](), Timestamp?.none)
         var (version, outcome, count) = (Timestamp.zero, Bytes(), 0)
-        var revisedAt: Timestamp?
         var (isBackground, storesResults, positions) = (false, false, [UInt64]())
         var (holds, uses): ([UInt64], [UInt64]) = ([], [])
         var writes: [KeyRange]?
@@ -133,10 +132,9 @@ enum CommitStepRecord {
         case (.check, let id?, _): return .commitStep(.check(id))
         case (.finish, let id?, _):
             let verdict = try Verdict(kind: verdict, version: version)
-            if isLater, case .committed = verdict {
-                return .commitStep(.finishLater(id, version, outcome: outcome))
-            }
-            return .commitStep(.finish(id, verdict, outcome: outcome))
+            let later = CommitStep.finishLater(id, version, outcome: outcome)
+            let now = CommitStep.finish(id, verdict, outcome: outcome)
+            return .commitStep(isLater && later.atOnce == now ? later : now)
         default: throw DecodeError(expected: "a complete step of a known kind", offset: start)
         }
     }

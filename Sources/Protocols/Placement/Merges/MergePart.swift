@@ -34,7 +34,8 @@ package struct MergePart: Hashable, Sendable {
                 let applied = try RecoveredReplica.decode(position, group)
             else { continue }
             var lockBytes = 0
-            if case .found(let locks) = try view.get(.raw, LockHandover.key(of: group), tier: .disk) {
+            if case .found(let locks) = try view.get(.raw, LockHandover.key(of: group), tier: .disk)
+            {
                 lockBytes = locks.count
             }
             parts.append(MergePart(region, applied: applied.snapshot, lockBytes: lockBytes))

@@ -25,7 +25,7 @@ package struct MergeSeed: Hashable, Sendable {
     package let membership: Membership
     /// At least two neighbours, in the order of their keys.
     package let parts: [MergePart]
-    /// The stores that have confirmed all freezes: a majority of the voters, in ascending order.
+    /// The stores that have confirmed all freezes. They are a majority of the voters.
     package let holders: [StoreID]
 
     package init(group: GroupID, membership: Membership, parts: [MergePart], holders: [StoreID]) {

@@ -1,6 +1,6 @@
 /// One attempt to merge neighbours, in the memory of the director that has begun it.
 ///
-///     ask for the load ─▶ move to the same stores ─▶ drain each ─▶ freeze all, secure on each store
+///     ask for the load ─▶ move to the same stores ─▶ drain each ─▶ freeze and secure all
 ///
 /// It can be dropped at any time before the decision is written. The director then thaws what is
 /// frozen, as it does with every frozen region that is not part of its attempt.
@@ -134,7 +134,8 @@ struct Merge: Sendable {
         }
         if phase == .moving {
             let entries = regions.compactMap { map[$0] }
-            let isDone = try moves.advance(entries, isByHand: quietFor == 0, chart, &running, at: now)
+            let isDone = try moves.advance(
+                entries, isByHand: quietFor == 0, chart, &running, at: now)
             enter(isDone ? .draining : .moving, at: now)
         }
         guard phase == .asking || needsID && id != nil else { return }
@@ -187,7 +188,8 @@ struct Merge: Sendable {
     private func check(_ map: ClusterMap, _ running: Moves, at now: Instant) throws(Failure) {
         for (source, frozen) in zip(sources, frozen) {
             let record = map[source.id]?.record
-            let isMoving = record?.membership.learners.isEmpty != true || running.contains(source.id)
+            let isMoving =
+                record?.membership.learners.isEmpty != true || running.contains(source.id)
             guard record?.region == source.region || record?.region == frozen && phase == .freezing,
                 !isMoving || phase == .moving
             else { throw Failure(regions: [source.id], obstacle: .changing) }

@@ -147,7 +147,8 @@ struct IndexRoute {
             all.lazy.compactMap { $0.covering(range, among: all) }.first
         }
         if hasUnion, union.count == branches.count {
-            routes.insert(IndexRoute(choices: union.flatMap(\.self)), at: routes.count { !$0.isDoubtful })
+            routes.insert(
+                IndexRoute(choices: union.flatMap(\.self)), at: routes.count { !$0.isDoubtful })
         }
         // A step that continues at a position must find the same route again.
         return named == nil ? routes : Array(routes.prefix(1))

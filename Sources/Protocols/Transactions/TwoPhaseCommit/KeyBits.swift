@@ -1,4 +1,4 @@
-/// A filter of keys with one bit for each. It may contain further keys, and never lacks one. Frozen.
+/// A filter of keys with one bit for each. It may contain further keys. Frozen.
 package import Base
 
 package struct KeyBits: OptionSet, Hashable, Sendable {

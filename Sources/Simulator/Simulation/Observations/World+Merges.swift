@@ -60,7 +60,8 @@ extension World {
         do throws(StorageError) {
             let data = try seed.data(in: node.disk.engine.view(), inheritedBytes: inheritedBytes)
             let found = try regions.merged.check(data, of: seed.group)
-            report(Violation(.regionCoverage, found.map { "the merged region \(seed.group) \($0)" }))
+            report(
+                Violation(.regionCoverage, found.map { "the merged region \(seed.group) \($0)" }))
             begin(.plant(seed, data), on: node)
         } catch {
             violate(.atomicity, "the seed of region \(seed.group) cannot be read: \(error)")

@@ -109,10 +109,12 @@ import Testing
     }
 
     /// The cache has the record with the order 5. Lower orders are newer, and 0 is an intent.
-    @Test(arguments: [
-        (["+4"], 4), (["+3", "+4"], 3), (["+4", "+3"], 3), (["+6"], 5), (["-6"], 5), (["+0"], 0),
-        (["-5"], nil), (["-5", "+6"], nil), (["+0", "+4", "-0"], nil), (["+4", "-5"], 4),
-    ] as [([String], UInt8?)])
+    @Test(
+        arguments: [
+            (["+4"], 4), (["+3", "+4"], 3), (["+4", "+3"], 3), (["+6"], 5), (["-6"], 5),
+            (["+0"], 0),
+            (["-5"], nil), (["-5", "+6"], nil), (["+0", "+4", "-0"], nil), (["+4", "-5"], 4),
+        ] as [([String], UInt8?)])
     func onlyTheFirstRecordOfAGroupReplacesItsEntry(changes: [String], newest: UInt8?) throws {
         let group = Bytes([VersionGroup.prefix] + "group".utf8)
         func order(_ number: UInt8) -> Bytes { Bytes(repeating: 0, count: 7) + [number] }

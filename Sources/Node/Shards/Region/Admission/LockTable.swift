@@ -204,7 +204,8 @@ package struct LockTable: Sendable {
     func hasAsyncWrite(of key: Key) -> Bool {
         !isEmpty
             && writers(of: KeySet(Transaction.Footprint(keys: [key]))).contains {
-                isStored($0) ? entries[$0]?.hiddenKeys.isEmpty == false : entries[$0]?.isAsync == true
+                isStored($0)
+                    ? entries[$0]?.hiddenKeys.isEmpty == false : entries[$0]?.isAsync == true
             }
     }
 

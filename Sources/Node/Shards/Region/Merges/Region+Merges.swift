@@ -22,7 +22,8 @@ extension Region {
         switch step {
         case .ask(let quietFor) where isServing:
             let period = settings.placement.reportPause * Int(quietFor)
-            guard let load = use.peak(within: period, at: now.instant), lastingObstacle == nil else {
+            guard let load = use.peak(within: period, at: now.instant), lastingObstacle == nil
+            else {
                 return shard.tellDirectory(.merge(.answer(route, lastingObstacle ?? .inUse)))
             }
             shard.tellDirectory(.merge(.calm(route, load: load)))
@@ -53,7 +54,8 @@ extension Region {
         -> Bool
     {
         let pause = settings.placement.reportPause
-        guard hasLeadership, lastingObstacle == nil, leader.drain.begin(step, pause: pause, at: now.instant)
+        guard hasLeadership, lastingObstacle == nil,
+            leader.drain.begin(step, pause: pause, at: now.instant)
         else { return false }
         guard isDrained(on: shard) else { return true }
         leader.drain.waiting = nil

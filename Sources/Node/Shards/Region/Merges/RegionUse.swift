@@ -19,7 +19,8 @@ struct RegionUse: Sendable {
     mutating func note(rate: UInt64, onCore core: Int, _ loads: StoreLoads, at now: Instant) {
         guard rate > 0 else { return }
         let all = max(rate, core < loads.cores.count ? loads.cores[core] : 0)
-        let share = min(UInt64(10 * loads.loop(core).last) * rate / all, rate / Self.ratePerPermille)
+        let share = min(
+            UInt64(10 * loads.loop(core).last) * rate / all, rate / Self.ratePerPermille)
         let permille = min(Int(share), Limits.mergeLoadPermille)
         while let last = peaks.last, last.permille <= permille { peaks.removeLast() }
         if permille > 0 { peaks.append((permille, now)) }

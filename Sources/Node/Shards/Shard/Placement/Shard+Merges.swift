@@ -40,7 +40,8 @@ struct StoreMerges: Sendable {
     fileprivate(set) var hasNeedlessBorder = false
 
     mutating func note(_ loads: StoreLoads, at now: Instant) {
-        let isCalm = loads.loops.allSatisfy(\.isCalm) && !loads.others.values.contains { $0.isOccupied }
+        let isCalm =
+            loads.loops.allSatisfy(\.isCalm) && !loads.others.values.contains { $0.isOccupied }
         calmSince = isCalm ? calmSince ?? now : nil
     }
 }
@@ -123,7 +124,9 @@ extension Shard {
             placement.merges.stopping.append((planting, Set(seed.sources)))
             for source in seed.sources { beginStopping(source) }
         } else {
-            for source in seed.sources { removeReplica(of: source, ifProvenBy: .dissolved, at: now) }
+            for source in seed.sources {
+                removeReplica(of: source, ifProvenBy: .dissolved, at: now)
+            }
             send(.merge(.planted(seed.group)), to: director)
         }
     }
@@ -136,7 +139,8 @@ extension Shard {
     /// A replica has stopped, and all its writes have ended.
     /// - Returns: false unless it is the source of a seed.
     mutating func keepsSource(_ group: GroupID) -> Bool {
-        guard let place = placement.merges.stopping.firstIndex(where: { $0.running.contains(group) })
+        guard
+            let place = placement.merges.stopping.firstIndex(where: { $0.running.contains(group) })
         else { return false }
         placement.merges.stopping[place].running.remove(group)
         guard placement.merges.stopping[place].running.isEmpty else { return true }

@@ -1,8 +1,8 @@
 /// The regions of all cores of a store, as the shard of core 0 knows them.
 ///
 /// The directory decides which region may write which keys. A region gets its keys from here, by a
-/// split, a merge or for a snapshot, and gives keys up only after the host has finished the split or the
-/// snapshot that takes them. So a report that is late only keeps keys claimed for longer.
+/// split, by a merge or for a snapshot. It gives keys up only after the host has finished the split
+/// or the snapshot that takes them. So a report that is late only keeps keys claimed for longer.
 ///
 /// In an active cluster, keys that no region claims are erased (`Erasures`).
 internal import Base
@@ -167,8 +167,8 @@ struct RegionDirectory {
         return claims[position(of: first.range.start)...].starts(with: sources)
     }
 
-    /// Passes the keys of stopped regions to the merged one in one step, so that nothing erases them
-    /// in between. They are reserved until `endReservation`.
+    /// Passes the keys of stopped regions to the merged one in one step, so that nothing erases
+    /// them in between. They are reserved until `endReservation`.
     mutating func merge(into region: RegionDescriptor) {
         let first = position(of: region.range.start)
         let sources = regions(overlapping: region.range, limit: Limits.regionsPerMerge)

@@ -10,7 +10,8 @@ extension Shard {
     /// - Parameter chosen: `--region-size`.
     package func sizeLimit(of route: RegionRoute, chosen: UInt64?) -> UInt64 {
         let capacities = [placement.leastCapacity, state.disk?.space.capacityBytes ?? 0]
-        let usual = chosen ?? Limits.regionBytes(leastCapacity: capacities.filter { $0 > 0 }.min() ?? 0)
+        let usual =
+            chosen ?? Limits.regionBytes(leastCapacity: capacities.filter { $0 > 0 }.min() ?? 0)
         guard let halving = placement.halvings[route.region], halving.epoch == route.epoch else {
             return usual
         }

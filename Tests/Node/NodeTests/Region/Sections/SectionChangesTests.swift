@@ -68,7 +68,7 @@ extension Part {
         #expect(halves.lower.all[0].sweep != nil && halves.upper.border == nil)
     }
 
-    @Test func aMergeBuildsEachIndexAgainAtItsLatestStage() throws {
+    @Test func aMergeWithoutEntriesBuildsEachIndexAgainAtItsLatestStage() throws {
         let early = try built("p/", "q/", "r/")
         var late = early
         late.revision = Timestamp(rawValue: 12)
@@ -79,8 +79,42 @@ extension Part {
         unrelated.revision = late.revision
         let sources = [early, late, IndexSections()].map { ($0, KeyRange.all) }
         let merged = IndexSections(
-            merging: sources + [(unrelated, Part.keys("x", "y"))], keys: .all)
+            merging: sources + [(unrelated, Part.keys("x", "y"))], keys: .all, hasEntries: false)
         #expect(merged.all == [enforced] && merged.revision == late.revision)
+    }
+
+    private func half(_ keys: KeyRange) throws -> (sections: IndexSections, keys: KeyRange) {
+        var sections = try built()
+        sections.all = [IndexSection(try Part.index(1), keys: keys)]
+        sections.all[0].backlog = nil
+        return (sections, keys)
+    }
+
+    @Test func theFirstSectionGrowsOverTheOthersWhichServeMeanwhile() throws {
+        let sources = [try half(KeyRange(end: border)), try half(KeyRange(start: border))]
+        var merged = IndexSections(merging: sources, keys: .all, hasEntries: true)
+        #expect(merged.all.map(\.keys) == [Part.keys("p/", "p0"), Part.keys("p/m", "p0")])
+        #expect(merged.all[0].backlog == Key(VersionedSpace.prefix(of: border)))
+        #expect(merged.unfinished.isEmpty && merged.isJoining && merged.surplusKeys == nil)
+
+        merged.all[0].backlog = nil
+        merged.removeSurplus(in: Part.keys("p/", "p/m"))
+        merged.removeSurplus(in: try #require(merged.surplusKeys))
+        #expect(merged.all.map(\.stage) == [.maintained, .removing] && merged.unfinished.isEmpty)
+        #expect(merged.surplusKeys == nil && merged.isJoining && !merged.isSettled)
+        merged.all.removeLast()
+        #expect(merged.isSettled)
+    }
+
+    @Test(arguments: [0, 9] as [UInt64])
+    func aSourceWithoutTheIndexHasNotBuiltItOrHasRemovedIt(revision: UInt64) throws {
+        var other = IndexSections()
+        other.revision = Timestamp(rawValue: revision)
+        let sources = [(other, KeyRange(end: border)), try half(KeyRange(start: border))]
+        let merged = IndexSections(merging: sources, keys: .all, hasEntries: true)
+        #expect(
+            merged.all.map(\.stage) == (revision == 0 ? [.maintained, .maintained] : [.removing]))
+        #expect(merged.unfinished.count == 1)
     }
 
     @Test func aRecoveryKeepsOnlyTheRemovalOfTheRegionsOwnEntries() throws {

@@ -86,4 +86,8 @@ package enum HostBug: CaseIterable, Sendable {
     case earlierViewFillsCache
     /// Cached records remain after the deletion of a range, or after a snapshot.
     case cachedRecordOutlastsRange
+    /// A record that a write has put into the cache answers a view from before that write.
+    case replacedRecordAnswersView
+    /// The put of an older version replaces the cached newest one.
+    case olderVersionReplacesRecord
 }

@@ -10,7 +10,7 @@ package enum IndexBug: CaseIterable, Sendable {
     case oldRevisionIsAccepted
     /// A region splits before the sections above the border are built.
     case splitSkipsSections
-    /// The sections of a merged region count as complete, although the copy has no entries.
+    /// The sections of a merged region count as complete, although the first one has to grow.
     case mergedSectionIsComplete
     /// Each step of a query takes a new version, like the first.
     case stepsTakeOwnVersions

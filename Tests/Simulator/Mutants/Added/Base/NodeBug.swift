@@ -199,6 +199,8 @@ package enum NodeBug: CaseIterable, Sendable {
     case readsSkipLocksInMemory
     /// A latest read ignores such a lock.
     case latestReadPassesPrewrite
+    /// A latest read ignores a stored lock whose keys have no intents.
+    case latestReadNeedsIntent
     /// A resolver takes a lock without a `minCommit` for one of an async commit.
     case fallbackIsForgotten
     /// The check of a secondary part reports a rollback without recording it.
@@ -235,6 +237,8 @@ package enum NodeBug: CaseIterable, Sendable {
     case replicaReadsOpenVersion
     /// A replica reads past the locks in its data.
     case replicaSkipsLocks
+    /// A replica reads a key past its lock, because it finds no intent.
+    case replicaNeedsIntent
     /// A stale read returns the closed version although the data has later commits or locks.
     case replicaHidesNewerCommits
     /// An optimistic transaction writes in spite of a conflict.
@@ -331,8 +335,8 @@ package enum NodeBug: CaseIterable, Sendable {
     case arrivalKeepsFilterTime
     /// The replicas of a region that is frozen for a merge go on answering reads.
     case frozenRegionServesReads
-    /// A merged region is planted before the keys of its sources are erased.
-    case seedMeetsOldKeys
+    /// A store passes the keys of a source on although it lacks the freeze.
+    case laggingStorePlantsSeed
     /// A call for timestamps joins a request that was sent before it arrived.
     case lateCallsJoinGrant
     /// The calls of one request for timestamps all begin at its first timestamp.

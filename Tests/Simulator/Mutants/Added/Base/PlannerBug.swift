@@ -26,8 +26,14 @@ package enum PlannerBug: CaseIterable, Sendable {
     case mergeForgetsTime
     /// Gives a merged region no safe point.
     case mergeForgetsSafePoint
-    /// Drops the outcomes and verdicts of the regions that merge.
-    case mergeForgetsOutcomes
+    /// Tells a store that a source is removed, although that store has yet to plant the seed.
+    case removalOvertakesSeed
+    /// Ends the logs of the sources before the merged region is on disk.
+    case seedIsNotFlushed
+    /// Does not mark the sources in the write that gives their keys away.
+    case sourcesOutliveMerge
+    /// Lets a recovery take the part of a seed without keys for a copy.
+    case seedCountsAsCopy
     /// Lets a merged region trust its empty index of changes.
     case mergeForgetsChanges
 }

@@ -33,15 +33,6 @@ extension RegionBugs {
         }
     }
 
-    static func inject(inSeed data: inout WriteBatch, of group: GroupID) throws(StorageError) {
-        guard Bug.isOn(.mergedSectionIsComplete) else { return }
-        let copy = MemoryEngine()
-        try copy.write(data, sync: false)
-        var sections = try IndexSections.stored(of: group.records, in: copy.view())
-        for place in sections.all.indices { sections.all[place].backlog = nil }
-        if !sections.isEmpty { sections.store(in: group.records, into: &data) }
-    }
-
     static func inject(in found: inout ProbeReport, of probe: Probe, among locks: LockTable) {
         func isOwn(_ rival: ProbeReport.Rival) -> Bool {
             locks.writer(of: rival.row)?.start == probe.start

@@ -4,9 +4,12 @@ package import Base
 extension Bug {
     package var isOfMerges: Bool {
         switch self {
-        case .node(.frozenRegionServesReads), .node(.seedMeetsOldKeys), .planner(.thawsDuringMerge),
+        case .node(.frozenRegionServesReads), .node(.laggingStorePlantsSeed),
+            .planner(.thawsDuringMerge),
             .planner(.mergeRestartsLog), .planner(.mergeForgetsTime),
-            .planner(.mergeForgetsSafePoint), .planner(.mergeForgetsOutcomes),
+            .planner(.mergeForgetsSafePoint), .planner(.removalOvertakesSeed),
+            .planner(.seedIsNotFlushed), .planner(.sourcesOutliveMerge),
+            .planner(.seedCountsAsCopy),
             .planner(.mergeForgetsChanges):
             true
         default: false

@@ -6,7 +6,7 @@ extension HostBug {
     /// The bugs of the cache of records.
     static let ofRecords: [HostBug] = [
         .cachedRecordIgnoresVersion, .laterRecordAnswersView, .earlierViewFillsCache,
-        .cachedRecordOutlastsRange,
+        .cachedRecordOutlastsRange, .replacedRecordAnswersView, .olderVersionReplacesRecord,
     ]
 
     /// The bugs that need a replica to move.
@@ -65,7 +65,7 @@ extension HostBug {
             .erasureEndsEarly, .firstRegionIsFoundedAgain, .expiryIsNotSuspended,
             .recoveryKeepsHistory, .survivorsPlanAlone, .copiesAreAccepted, .copiesSkipAbsentStores,
             .cachedRecordIgnoresVersion, .laterRecordAnswersView, .earlierViewFillsCache,
-            .cachedRecordOutlastsRange:
+            .cachedRecordOutlastsRange, .replacedRecordAnswersView, .olderVersionReplacesRecord:
             nil
         }
     }

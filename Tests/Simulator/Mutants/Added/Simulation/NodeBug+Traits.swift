@@ -22,7 +22,7 @@ extension NodeBug {
         case .destroyedReplicaReturns, .outdatedMapDestroys, .erasureMeetsSnapshot,
             .splitRevivesChild, .skippedKeysStay, .staleReplicasAreNotNamed, .ordersAreUnchecked,
             .otherStoresHaveNoLocks, .leaderIgnoresClusterTime, .arrivalKeepsFilterTime,
-            .frozenRegionServesReads, .seedMeetsOldKeys,
+            .frozenRegionServesReads, .laggingStorePlantsSeed,
             .lateCallsJoinGrant, .joinedCallsShareTimestamps:
             true
         default: false
@@ -103,7 +103,7 @@ extension NodeBug {
         case .asyncLockExpires, .minCommitIsNotFromOracle, .minCommitIsForgotten,
             .readsSkipLocksInMemory, .latestReadPassesPrewrite, .fallbackIsForgotten,
             .checkWritesNoRollback, .lostPrewriteIsRollback, .oldStartDecidesFailure,
-            .secondaryVerdictGoesEarly:
+            .secondaryVerdictGoesEarly, .latestReadNeedsIntent:
             true
         default: false
         }
@@ -176,7 +176,7 @@ extension NodeBug {
     var isOfReplicaReads: Bool {
         switch self {
         case .closingPassesGrant, .replicaReadsOpenVersion, .replicaSkipsLocks,
-            .replicaHidesNewerCommits:
+            .replicaHidesNewerCommits, .replicaNeedsIntent:
             true
         default: false
         }
