@@ -36,6 +36,8 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
 
     /// The number of successful writes with sync.
     package private(set) var syncCount = 0
+    /// A key for which the cache has given a view another record than its own.
+    package private(set) var wronglyCachedKey: Key?
 
     /// - Parameters:
     ///   - runs: where scans keep runs of deleted keys; nil to keep none.
@@ -51,7 +53,11 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
     }
 
     package func view() -> any EngineView {
-        MemoryView(image: live, coldness: coldness, runs: runs?.ofNextView, records: records)
+        let compared = records.map {
+            ComparedRecords($0, with: live) { self.wronglyCachedKey = $0 }
+        }
+        let runs = runs?.ofNextView
+        return MemoryView(image: live, coldness: coldness, runs: runs, records: compared)
     }
 
     package var writeMark: UInt64? { changeCount }

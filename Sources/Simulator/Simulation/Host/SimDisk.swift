@@ -50,8 +50,8 @@ struct SimDisk {
     }
 
     let log = MemoryLog()
-    let records = ViewRecords(SimRecords())
-    let engine: MemoryEngine
+    /// Two deleted keys make a run, so that the few keys of a world have some.
+    let engine = MemoryEngine(runs: DeletedRuns(recordsPerRun: 3), records: SimRecords())
     private(set) var logQueue = SimQueue<LogItem>()
     private(set) var dataQueue = SimQueue<DataItem>()
     private var order = InstallOrder<LogItem>()
@@ -70,11 +70,6 @@ struct SimDisk {
     var space = SimSpace()
     /// Makes the next write to this part fail permanently.
     var failsNext: Part?
-
-    init() {
-        // Two deleted keys make a run, so that the few keys of a world have some.
-        engine = MemoryEngine(runs: DeletedRuns(recordsPerRun: 3), records: records)
-    }
 
     /// A copy of the directory of a stopped store.
     func cloned() -> SimDisk {

@@ -195,7 +195,9 @@ package final class World {
         checkNothingIsLeft()
         checkConverged()
         checkIndexes()
-        for node in nodes { report(Violation(.viewRecords, node.disk.records.fault)) }
+        for key in nodes.compactMap(\.disk.engine.wronglyCachedKey) {
+            violate(.viewRecords, "a view has got a cached record of \(key.shown) that it lacks")
+        }
         violations += checkHistory() + checkVersions()
     }
 

@@ -1,6 +1,5 @@
-// The checker of cached records, in front of a cache that ignores the state of a view.
+// The engine's comparison of cached records, with a cache that ignores the state of a view.
 import Base
-import Simulation
 import Storage
 import Testing
 
@@ -11,25 +10,18 @@ import Testing
         func known(_: RecordName, from _: UInt64, in _: UInt64) -> Lookup? { .found([1]) }
         func keep(_: Bytes?, of _: RecordName, in _: UInt64) {}
         func beginWrite(_: WriteBatch?) {}
-        func endWrite() { settledState += 1 }
+        func endWrite(refused _: WriteBatch?) { settledState += 1 }
     }
 
-    /// Reads a key through a view from before a write of the key `a`.
-    func fault(reading name: String) throws -> String? {
-        let checker = ViewRecords(CarelessCache())
-        let engine = MemoryEngine(records: checker)
-        let view = engine.view()
+    @Test func onlyARecordThatTheViewLacksIsReported() throws {
+        let (engine, key) = (MemoryEngine(records: CarelessCache()), Key(Bytes("a".utf8)))
+        let earlier = engine.view()
         var batch = WriteBatch()
-        batch.put(.raw, Key(Bytes("a".utf8)), [1])
+        batch.put(.raw, key, [1])
         try engine.write(batch, sync: false)
-        _ = try engine.view().get(.raw, Key(Bytes(name.utf8)), tier: .disk)
-        #expect(checker.fault == nil)
-        _ = try view.get(.raw, Key(Bytes(name.utf8)), tier: .disk)
-        return checker.fault
-    }
-
-    @Test func onlyTheRecordOfALaterWriteIsReported() throws {
-        #expect(try fault(reading: "a") != nil)
-        #expect(try fault(reading: "b") == nil)
+        _ = try engine.view().get(.raw, key, tier: .disk)
+        #expect(engine.wronglyCachedKey == nil)
+        _ = try earlier.get(.raw, key, tier: .disk)
+        #expect(engine.wronglyCachedKey == key)
     }
 }
