@@ -79,7 +79,7 @@ package struct ExceededQuotas: Sendable {
     mutating func refusal(of step: CommitStep, _ decision: StepDecision) -> Refusal? {
         let isFirst = if case .prewrite(let part) = step { part.revisedAt == nil } else { false }
         guard !versioned.isEmpty, isFirst else { return nil }
-        return refusal(among: { decision.batch.firstOfStoredKeys($0) })
+        return refusal(among: { decision.firstOfStoredKeys($0) })
     }
 
     func refusal(ofRawBlock batch: WriteBatch) -> Refusal? {

@@ -105,7 +105,8 @@ struct Moves: Sendable {
         let region = move.entry.id
         remove(region)
         let until = now + options.pauses(Limits.pausesAfterMove)
-        if isFinished, move.cause == .manual {
+        // A merge holds the regions that it moves.
+        if isFinished, move.cause == .manual || recent.mark(of: region, at: now) == .placedByHand {
             recent.add(.placedByHand, of: region, until: until)
         } else if isFinished, move.cause == .size, let source = move.from {
             recent.add(.left(source), of: region, until: until)

@@ -10,6 +10,7 @@ extension Replica {
         while handedOver < end {
             var batch = WriteBatch()
             var split: RegionSplit?
+            let epoch = region.route.epoch
             repeat {
                 handedOver += 1
                 do throws(DecodeError) {
@@ -20,6 +21,7 @@ extension Replica {
                     return
                 }
             } while handedOver < end && split == nil && isWorthMerging(after: batch)
+            if region.route.epoch != epoch { lastFreezeOrThaw = handedOver }
             let record = AppliedRecord(group: group, snapshot: identity(at: handedOver))
             batch.put(.meta, AppliedRecord.key(of: group), record.encoded)
             if let split {

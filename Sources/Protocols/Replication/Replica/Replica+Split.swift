@@ -23,8 +23,10 @@ extension Replica {
         return replica
     }
 
-    /// Whether the host may still write keys outside `region` for this replica.
-    package var isRangeChanging: Bool { !splitsUnderWay.isEmpty || !snapshotsUnderWay.isEmpty }
+    /// Whether the data may lack `region`, and the host may still write keys outside it.
+    package var isRangeChanging: Bool {
+        !splitsUnderWay.isEmpty || !snapshotsUnderWay.isEmpty || applied < lastFreezeOrThaw
+    }
 
     /// The membership as of the last applied entry or accepted snapshot, which is committed.
     package var appliedMembership: Membership {

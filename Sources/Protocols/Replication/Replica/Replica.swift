@@ -50,6 +50,8 @@ package struct Replica: Sendable {
     package internal(set) var region: RegionDescriptor
     /// Splits that the host has not applied yet, oldest first.
     var splitsUnderWay: [(split: RegionSplit, start: SnapshotIdentity)] = []
+    /// The data has the epoch of `region` once it has this entry.
+    var lastFreezeOrThaw: LogIndex = 0
     /// The position of the split that initialized this replica since the store started.
     var splitStart: LogPosition?
     /// False for a new empty replica until its first write, which creates the log.

@@ -2,6 +2,14 @@
 package import Base
 package import Storage
 
+extension StepDecision {
+    /// Examines the values of a prewrite, which may be in its lock.
+    package func firstOfStoredKeys<Found>(_ examine: (Key, _ valueBytes: Int) -> Found?) -> Found? {
+        guard let intents, intents.areInLock else { return batch.firstOfStoredKeys(examine) }
+        return intents.writes.firstOfStoredKeys(examine)
+    }
+}
+
 extension WriteBatch {
     /// The first result for a versioned key that gets a value, as a version or as an intent.
     package func firstOfStoredKeys<Found>(_ examine: (Key, _ valueBytes: Int) -> Found?) -> Found? {

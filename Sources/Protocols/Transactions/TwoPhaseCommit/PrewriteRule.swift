@@ -140,11 +140,14 @@ package struct Prewrite: Hashable, Sendable {
         lock.written = writes.order
         lock.commitBytes = writes.storedBytes + 2 * id.lockKey.bytes.count
         if lock.name != nil { lock.commitBytes += Limits.outcomeBytes }
-        // The probes of a unique index read intents.
+        let isKept =
+            writes.storedBytes <= reader.limits.keptIntentBytes
+            && writes.count <= Limits.keysPerPart
+        // The probes of a unique index read intents, also to find the rows that give a value up.
         let omitsIntents =
-            mayOmitIntents && isAsync && part.isUnconditional
-            && writes.storedBytes <= min(Limits.smallPartBytes, reader.limits.keptIntentBytes)
-            && writes.entries?.unique.isEmpty != false
+            mayOmitIntents && isAsync && part.isUnconditional && isKept
+            && writes.storedBytes <= Limits.smallPartBytes
+            && reader.records.sections?.hasUniqueIndex(of: writes.order) != true
         if omitsIntents { lock.values = writes.values }
         for (key, write) in zip(writes.order, writes.values) where !omitsIntents {
             let stored = Intent.key(of: key)
@@ -163,7 +166,7 @@ package struct Prewrite: Hashable, Sendable {
         }
         decision.reservedBytes = lock.commitBytes
         (decision.freesSpace, decision.cost) = (writes.areDeletions, writes.cost)
-        if writes.storedBytes <= reader.limits.keptIntentBytes, writes.count <= Limits.keysPerPart {
+        if isKept {
             decision.intents = KeptIntents(writes: writes, areInLock: omitsIntents, name: lock.name)
         }
         return decision

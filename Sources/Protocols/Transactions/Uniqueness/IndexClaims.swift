@@ -51,6 +51,10 @@ extension IndexDefinition {
 }
 
 extension IndexSections {
+    func hasUniqueIndex(of keys: [Key]) -> Bool {
+        all.contains { $0.definition.isUnique && keys.contains(where: $0.covers) }
+    }
+
     /// One section of each index that refuses duplicates. A prepared split and a merge have further
     /// ones, whose keys are among those of the first.
     package var enforcing: [IndexSection] {

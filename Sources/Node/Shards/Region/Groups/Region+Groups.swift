@@ -117,9 +117,8 @@ extension Region {
         }
         guard !shard.followsBlockedWrite(task) else { return false }
         let (wall, isNamed) = (decisionTime(at: now), transaction.identity != nil)
-        let ruling = try decideInline(
-            transaction, over: GroupView(round.changes, over: shard.engine.latest), by: wall,
-            on: &shard)
+        let view = GroupView(round.changes, over: shard.view(toDecide: transaction))
+        let ruling = try decideInline(transaction, over: view, by: wall, on: &shard)
         var attempt = TransactionAttempt()
         attempt.noteTime()
         attempt.noteDecision(by: wall)

@@ -4,7 +4,9 @@
 /// or core. History otherwise: (1) a read takes the view, (2) a commit at 10 is applied, (3) a read
 /// at 12 that has waited for this entry misses it. The end of the turn ends the view too, so that
 /// an idle node keeps no old data.
+internal import Commands
 internal import Storage
+internal import Transactions
 
 struct SharedView {
     private var kept: (view: any EngineView, mark: UInt64)?
@@ -25,4 +27,10 @@ struct SharedView {
 extension ShardState {
     /// The present state of the data, for a step of a region. The caller must not keep it.
     mutating func view() -> any EngineView { sharedView.view(of: engine) }
+
+    /// The state for a decision on the event loop. The searches for recorded outcomes share the
+    /// iterator of the turn's view, whose creation costs as much as a search.
+    mutating func view(toDecide transaction: Transaction) -> any EngineView {
+        transaction.identity == nil ? transaction.view(of: engine) : view()
+    }
 }

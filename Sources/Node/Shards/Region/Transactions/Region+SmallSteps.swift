@@ -48,7 +48,7 @@ extension Region {
             min(prewrite.id.start, prewrite.work.readSet?.version ?? .newest) >= safePoint,
             shard.hasTimeInTurn
         else { return nil }
-        let state = shard.engine.latest
+        let state = shard.view(toDecide: prewrite.work)
         // The first attempt of a named request is the common case. It finds no record.
         if let identity = prewrite.work.identity {
             guard case .missing = try RecordedOutcome.find(identity, state, tier: .cached) else {

@@ -104,7 +104,7 @@ extension Region {
                 with: VersionReader(
                     NothingToRead.view, at: .newest, wall: wall, tier: tier, records: records))
         }
-        let state = view ?? transaction.view(of: shard.engine)
+        let state = view ?? shard.view(toDecide: transaction)
         let looks = settings.looksInline
         var looksLeft = looks
         let ruling = try EngineRead.ruling(
