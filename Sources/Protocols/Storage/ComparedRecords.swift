@@ -21,11 +21,13 @@ final class ComparedRecords: RecordCache, @unchecked Sendable {
         guard let found, found != .notCached else { return found }
         let key = Key(Bytes(name.key))
         // A read of memory cannot fail, and a failure would be reported as a difference.
-        let own =
-            name.isGroup
-            ? try? plain.newest(of: key, tier: .disk) : try? plain.get(.raw, key, tier: .disk)
+        let own = try? record(of: key, isGroup: name.isGroup)
         if found != own { report(key) }
         return found
+    }
+
+    private func record(of key: Key, isGroup: Bool) throws(StorageError) -> Lookup {
+        try isGroup ? plain.newest(of: key, tier: .disk) : plain.get(.raw, key, tier: .disk)
     }
 
     func keep(_ record: Bytes?, of name: RecordName, in state: UInt64) {

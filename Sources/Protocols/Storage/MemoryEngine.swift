@@ -65,6 +65,7 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
     package func write(_ batch: WriteBatch, sync: Bool) throws(StorageError) {
         if let refusal { throw refusal }
         if let error = nextFault() {
+            records?.changing(batch) { false }
             guard error.endsWrites else { throw error }
             // The device failed during the write. Readers never see the batch, but it may be on
             // disk.

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from declared import UNIQUE, add_users, declare, holders
 from harness import PROGRAM, WAIT_SECONDS, Cluster, Node, voters
-from loads import Ballast, Load
+from loads import ACCOUNTS, Ballast, Load
 from sizes import OPTIONS, REGION_SIZE
 
 PREVIOUS = os.environ.get("MARTLET_PREVIOUS_PROGRAM", "")
@@ -21,8 +21,9 @@ pytestmark = [
 ]
 
 HOLD = "--hold-upgrade"
-# The only request that needs a message which the previous release does not know.
+# A request that needs a message which the previous release does not know.
 NEW_REQUEST = "PATCH", "/v1/kv/post", [{"op": "remove_elements", "path": "/tags", "value": "a"}]
+MERGE = "POST", "/v1/regions/merge", {"key": ACCOUNTS[10], "space": "kv"}
 
 
 @pytest.fixture
@@ -74,12 +75,14 @@ def test_nodes_are_upgraded_and_can_return_until_the_upgrade_is_finished(load: L
     # One node keeps the way back open for all.
     restart(load, last, PROGRAM, HOLD)
     assert others[0].send(*NEW_REQUEST).code == "store_outdated"
+    assert "after the upgrade" in others[0].send(*MERGE).json()["detail"]
     restart(load, others[1], PREVIOUS)
     restart(load, others[1], PROGRAM)
     restart(load, last, PROGRAM)
 
     cluster.until(lambda: others[0].send(*NEW_REQUEST).status == 200, "the new request")
     assert last.get("/v1/kv/post") == {"tags": ["b"]}
+    cluster.succeed(*MERGE)
     load.check()
     last.stop()
     last.program = PREVIOUS
@@ -141,3 +144,37 @@ def test_the_previous_program_cannot_join_an_upgraded_cluster(tmp_path: Path) ->
         cluster.start([late])
         cluster.until(lambda: late.send(*NEW_REQUEST).status == 200, "the new request")
         assert len(cluster.stores()) == 2
+
+
+@pytest.mark.parametrize("step", ["destroy.begin", "destroy.done"])
+def test_a_merge_that_the_previous_program_has_decided_is_finished(
+    tmp_path: Path, step: str
+) -> None:
+    """Its seed contains the keys, because the stores erase those of the sources."""
+    with Cluster(replicas=3, options=[*OPTIONS, "--enable-failpoints"], folder=tmp_path) as cluster:
+        cluster.program = PREVIOUS
+        cluster.create(3)
+        add_users(cluster[0], a="ada", z="zoe")
+        declare(cluster[0], UNIQUE)
+        cluster.split("users/m", "kv")
+        path = f"/v1/debug/failpoints/{step}"
+        for node in cluster:
+            node.succeed("PUT", path, {"actions": "pause"})
+
+        def is_paused() -> bool:
+            border = {"key": "users/m", "space": "kv"}
+            cluster[0].send("POST", "/v1/regions/merge", border, {"Request-Timeout": "1"})
+            return all(node.get(path)["hits"] for node in cluster)
+
+        cluster.until(is_paused, step)
+        for node in cluster:
+            node.kill()
+            node.program = PROGRAM
+        cluster.start(cluster.nodes)
+        cluster.until(lambda: len(cluster.regions()) == 2, "the merged region")
+        for node in cluster:
+            assert node.get("/v1/kv/users/a") == {"email": "ada"}
+            assert node.get("/v1/kv/users/z") == {"email": "zoe"}
+        write = "PUT", "/v1/kv/users/b", {"email": "zoe"}
+        cluster.until(lambda: cluster[0].send(*write).status != 503, "the index")
+        assert cluster[0].send(*write).code == "unique_violation"

@@ -244,3 +244,30 @@ def test_a_kill_at_each_step_loses_and_copies_nothing(large_regions, victims):
         load.check()
     finally:
         load.stop()
+
+
+def test_backups_from_before_and_after_merges_restore_into_regions_that_merge(
+    large_regions, tmp_path
+):
+    full, later = tmp_path / "full.ndjson", tmp_path / "later.ndjson"
+    source = large_regions(3)
+    borders = add_users(source)
+    load = started(Load(source, Ballast(regions=4)))
+    try:
+        source.command("backup", full)
+        for key in borders:
+            merge(source, key, "kv")
+        merge_all(load)
+        load.wait_for_progress()
+        load.check()
+    finally:
+        load.stop()
+    source.command("backup", later, "--since", full)
+    source.close()
+
+    load.cluster = target = large_regions(3)
+    load.divide()
+    target.command("restore", full, later)
+    merge_all(load)
+    load.check()
+    require_index(target[0])

@@ -65,7 +65,20 @@ struct AtomicCommit {
                     "\(part) was \(Self.shown(version)) after a part was \(Self.shown(first))")
             }
         }
-        return messages.map { Violation(checker: .atomicity, message: $0) }
+        return (messages + repeatedCommits()).map { Violation(checker: .atomicity, message: $0) }
+    }
+
+    /// The log of a region commits the writes of a part once.
+    private func repeatedCommits() -> [String] {
+        var committed: [UInt64: Set<CommitPart>] = [:]
+        var messages: [String] = []
+        for change in changes where !change.writes.isEmpty {
+            for case .verdict(let part, _?) in change.commitRecords
+            where !committed[change.region, default: []].insert(part).inserted {
+                messages.append("\(part) was committed twice")
+            }
+        }
+        return messages
     }
 
     private static func shown(_ version: UInt64?) -> String {

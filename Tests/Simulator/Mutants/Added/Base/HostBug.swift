@@ -88,6 +88,8 @@ package enum HostBug: CaseIterable, Sendable {
     case cachedRecordOutlastsRange
     /// A record that a write has put into the cache answers a view from before that write.
     case replacedRecordAnswersView
+    /// The records of a write that the engine has refused stay in the cache.
+    case refusedWriteStaysCached
     /// The put of an older version replaces the cached newest one.
     case olderVersionReplacesRecord
 }

@@ -201,6 +201,10 @@ package enum NodeBug: CaseIterable, Sendable {
     case latestReadPassesPrewrite
     /// A latest read ignores a stored lock whose keys have no intents.
     case latestReadNeedsIntent
+    /// A new leader gives an async commit the full time to live, although its notice is lost.
+    case newLeaderAwaitsNotice
+    /// A resolver finishes a part while the finish of its notice is in the log.
+    case finishesOverlap
     /// A resolver takes a lock without a `minCommit` for one of an async commit.
     case fallbackIsForgotten
     /// The check of a secondary part reports a rollback without recording it.

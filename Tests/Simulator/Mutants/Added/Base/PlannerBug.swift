@@ -34,6 +34,8 @@ package enum PlannerBug: CaseIterable, Sendable {
     case sourcesOutliveMerge
     /// Lets a recovery take the part of a seed without keys for a copy.
     case seedCountsAsCopy
+    /// Merges regions by itself while a store is absent.
+    case mergesDuringRepair
     /// Lets a merged region trust its empty index of changes.
     case mergeForgetsChanges
 }

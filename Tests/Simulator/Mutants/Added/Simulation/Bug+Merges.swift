@@ -9,7 +9,7 @@ extension Bug {
             .planner(.mergeRestartsLog), .planner(.mergeForgetsTime),
             .planner(.mergeForgetsSafePoint), .planner(.removalOvertakesSeed),
             .planner(.seedIsNotFlushed), .planner(.sourcesOutliveMerge),
-            .planner(.seedCountsAsCopy),
+            .planner(.seedCountsAsCopy), .planner(.mergesDuringRepair),
             .planner(.mergeForgetsChanges):
             true
         default: false

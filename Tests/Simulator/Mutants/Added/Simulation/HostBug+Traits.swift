@@ -7,6 +7,7 @@ extension HostBug {
     static let ofRecords: [HostBug] = [
         .cachedRecordIgnoresVersion, .laterRecordAnswersView, .earlierViewFillsCache,
         .cachedRecordOutlastsRange, .replacedRecordAnswersView, .olderVersionReplacesRecord,
+        .refusedWriteStaysCached,
     ]
 
     /// The bugs that need a replica to move.
@@ -65,7 +66,8 @@ extension HostBug {
             .erasureEndsEarly, .firstRegionIsFoundedAgain, .expiryIsNotSuspended,
             .recoveryKeepsHistory, .survivorsPlanAlone, .copiesAreAccepted, .copiesSkipAbsentStores,
             .cachedRecordIgnoresVersion, .laterRecordAnswersView, .earlierViewFillsCache,
-            .cachedRecordOutlastsRange, .replacedRecordAnswersView, .olderVersionReplacesRecord:
+            .cachedRecordOutlastsRange, .replacedRecordAnswersView, .olderVersionReplacesRecord,
+            .refusedWriteStaysCached:
             nil
         }
     }

@@ -103,7 +103,8 @@ extension NodeBug {
         case .asyncLockExpires, .minCommitIsNotFromOracle, .minCommitIsForgotten,
             .readsSkipLocksInMemory, .latestReadPassesPrewrite, .fallbackIsForgotten,
             .checkWritesNoRollback, .lostPrewriteIsRollback, .oldStartDecidesFailure,
-            .secondaryVerdictGoesEarly, .latestReadNeedsIntent:
+            .secondaryVerdictGoesEarly, .latestReadNeedsIntent, .newLeaderAwaitsNotice,
+            .finishesOverlap:
             true
         default: false
         }

@@ -22,5 +22,7 @@ final class WrongRecords: RecordCache {
         base.beginWrite(isMissed ? WriteBatch() : batch)
     }
 
-    func endWrite(refused: WriteBatch?) { base.endWrite(refused: refused) }
+    func endWrite(refused: WriteBatch?) {
+        base.endWrite(refused: Bug.isOn(.refusedWriteStaysCached) ? nil : refused)
+    }
 }
