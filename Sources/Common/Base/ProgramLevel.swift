@@ -9,7 +9,8 @@ package struct ProgramLevel: Hashable, Comparable, Sendable, CustomStringConvert
 
     /// The level of version 0.6.0. A store with a lower one is refused.
     package static let oldest = ProgramLevel(12)
-    /// The level of this program. It adds the step `remove_elements` of patches.
+    /// The level of this program. It adds the step `remove_elements` of patches, merges in place,
+    /// locks with values, and notices.
     package static let current = ProgramLevel(13)
 
     package static func < (a: ProgramLevel, b: ProgramLevel) -> Bool { a.number < b.number }

@@ -16,6 +16,10 @@ extension Region {
         hearReach(in: message, at: now.instant)
         let heard = groupTime(Now(instant: now.instant, wall: shard.wallClock))
         stepReplica(.received(message), at: heard, on: &shard)
+        // Requests wait until the slower followers have applied a freeze too.
+        if range.isFrozen, case .appendReply = message.message.body {
+            stepReplica(.announceCommit, at: heard, on: &shard)
+        }
         if placement.leavesWhenAnswered { leaveIfAnswered(at: heard, on: &shard) }
     }
 
