@@ -111,8 +111,15 @@ extension RegionMap {
         let hull = transaction.hull
         if let (least, greatest) = hull.keys, least == greatest { return [] }
         guard route(ofAll: hull) == nil else { return [] }
-        return visits(of: transaction).dropFirst()
-            .map { KeySpace.position(of: $0.region.range.start).key }
+        func border(of region: RegionDescriptor) -> Key {
+            KeySpace.position(of: region.range.start).key
+        }
+        guard hull.keys != nil else {
+            return visits(of: transaction).dropFirst().map { border(of: $0.region) }
+        }
+        // Hot path: single keys need no ranges, whose stored bounds cost three times as much.
+        let places = transaction.keysAndRanges.keys.map(place(ofVersioned:))
+        return zip(places, places.dropFirst()).compactMap { $0 == $1 ? nil : border(of: self[$1]) }
     }
 
     /// The regions in which a transaction has keys, in their order, each with the least stored key

@@ -66,6 +66,10 @@ package struct KeySet: Equatable, Sendable {
     }
 
     private static func merge(_ ranges: [KeyRange]) -> [KeyRange] {
+        let areApart = ranges.indices.dropFirst().allSatisfy { place in
+            ranges[place - 1].end.map { $0 < ranges[place].start } ?? false
+        }
+        if areApart, !ranges.contains(where: \.isEmpty) { return ranges }
         var merged: [KeyRange] = []
         for range in ranges.sorted(by: { $0.start < $1.start }) where !range.isEmpty {
             guard let last = merged.last, last.end.map({ range.start <= $0 }) ?? true else {

@@ -34,10 +34,17 @@ extension Transaction {
 
     /// The ranges whose hull is `extent`, by their starts. None is empty.
     package var extents: [KeyRange] {
-        var (keys, ranges): ([Key], [KeyRange]) = ([], [])
-        visit(key: { keys.append($0) }, range: { ranges.append($0) })
-        let points = keys.ascending.map { KeyRange(only: $0) }
+        let (keys, ranges) = keysAndRanges
+        let points = keys.map { KeyRange(only: $0) }
         return ranges.isEmpty ? points : (points + ranges).sorted { $0.start < $1.start }
+    }
+
+    /// Everything in `extent`. The keys are ascending and distinct.
+    package var keysAndRanges: (keys: [Key], ranges: [KeyRange]) {
+        var (keys, ranges): ([Key], [KeyRange]) = ([], [])
+        keys.reserveCapacity(1 + comparisons.count + then.count)
+        visit(key: { keys.append($0) }, range: { ranges.append($0) })
+        return (keys.ascending, ranges)
     }
 
     package var hull: KeyHull {

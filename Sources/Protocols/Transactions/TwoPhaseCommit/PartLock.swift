@@ -24,6 +24,11 @@ package struct LockID: Hashable, Sendable {
         self.anchor = anchor
     }
 
+    // Hot path: the other two fields already tell locks apart, and the anchor may be long.
+    package func hash(into hasher: inout Hasher) {
+        hasher.combine(start.rawValue ^ UInt64(truncatingIfNeeded: part) << 48)
+    }
+
     package var verdictKey: Key { key(after: OutcomeSpace.prefix) }
     package var lockKey: Key { key(after: PartLock.prefix) }
 

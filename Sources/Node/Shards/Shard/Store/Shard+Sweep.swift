@@ -90,30 +90,50 @@ extension Shard {
         if isBalanced { sweep.roundsUntilBalance = 0 }
         if isBusy { sweep.findings.isBusy = true }
         let isOther = slot != RegionTable.firstSlot
-        let term = table.regions[slot].replica?.raft.term ?? 0
-        let isSending = table.regions[slot].replica?.raft.isSendingSnapshot(at: now.instant) == true
+        let seen = table.regions[slot].sweepFacts(leads: leads, at: now.instant)
         let visit = RegionVisit(
-            expired: record?.expired, term: term, leadsOtherVoters: leads,
-            mayBalance: leads && !isSending,
-            links: LinkTally(table.regions[slot].placement.distances))
+            expired: record?.expired, term: seen.term, leadsOtherVoters: leads,
+            mayBalance: leads && !seen.isSending, links: seen.links)
         sweep.findings.add(visit)
         guard let record else { return }
-        let remaining = demands.leaving.filter {
-            isOther && table.regions[slot].mayHaveMember(on: $0)
+        let remaining = demands.leaving.filter { store in
+            isOther && RegionTable.read(&table.regions[slot]) { $0.mayHaveMember(on: store) }
         }
         sweep.findings.remaining.formUnion(remaining)
         sweep.findings.latestExpiry = max(
             sweep.findings.latestExpiry, min(record.expired, record.lastExpiry))
-        let isServing = table.regions[slot].isServing
-        if isServing { sweep.findings.load += table.regions[slot].placement.load.rate }
+        if seen.isServing { sweep.findings.load += seen.rate }
         if demands.isPlaced, let heat = RegionTable.read(&table.regions[slot], { $0.heat }) {
             sweep.findings.heat.append(heat)
         }
         // These wait for a time to pass, which is no step of the region.
         let waits =
-            !table.regions[slot].placement.load.isIdle || step == .waits
-            || isServing && record.expired < demands.latestExpiry
-            || leads && table.regions[slot].preference.priority < 0
+            !seen.isIdle || step == .waits
+            || seen.isServing && record.expired < demands.latestExpiry
+            || leads && seen.priority < 0
         if isOther, !isBusy, !waits, remaining.isEmpty { table.visits[slot] = visit }
+    }
+}
+
+/// What a sweep reads from a region after its step.
+private struct SweepFacts {
+    var term: Term
+    var isSending: Bool
+    var links: LinkTally
+    var isServing: Bool
+    var rate: UInt64
+    var isIdle: Bool
+    var priority: Int
+}
+
+extension Region {
+    // Hot path: it is `mutating` only so that the region is read in place.
+    @inline(never)
+    fileprivate mutating func sweepFacts(leads: Bool, at now: Instant) -> SweepFacts {
+        SweepFacts(
+            term: status.term,
+            isSending: leads ? replica?.raft.isSendingSnapshot(at: now) == true : false,
+            links: LinkTally(placement.distances), isServing: isServing, rate: placement.load.rate,
+            isIdle: placement.load.isIdle, priority: preference.priority)
     }
 }
