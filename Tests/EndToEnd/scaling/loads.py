@@ -17,6 +17,8 @@ from harness import Failure, guarantee, patience, require, target
 ACCOUNTS = [f"account/{number:02}" for number in range(40)]
 BALANCE = 1000
 KEYS_PER_REGION = 100
+# Half of the largest request.
+BATCH_BYTES = 8 << 20
 # The pause of each client between two requests. The nodes share two cores with the clients.
 PAUSE_SECONDS = 0.02
 REQUEST_SECONDS = patience(10)
@@ -57,8 +59,11 @@ class Ballast:
     def write(self, cluster):
         for region in range(self.regions):
             ops = [{"op": "put", "key": k, "value": v} for k, v in self.entries(region).items()]
-            results = cluster.succeed("POST", "/v1/raw/batch", {"ops": ops})["results"]
-            require(all(each["ok"] for each in results), str(results)[:400])
+            count = max(1, BATCH_BYTES // self.value_bytes)
+            for first in range(0, len(ops), count):
+                batch = {"ops": ops[first : first + count]}
+                results = cluster.succeed("POST", "/v1/raw/batch", batch)["results"]
+                require(all(each["ok"] for each in results), str(results)[:400])
 
     def check(self, cluster, lost=()):
         for region, node in zip(range(self.regions), itertools.cycle(cluster.serving())):

@@ -161,10 +161,11 @@ def add_users(cluster):
 
 def require_index(node):
     for number in range(0, USERS, 333):
-        where = [{"name": "email", "type": "text", "op": "eq", "value": f"u{number}"}]
-        query = {"prefix": "users/", "select": ["_key"], "where": where}
+        where = [{"column": "email", "op": "eq", "value": f"u{number}"}]
+        query = {"prefix": "users/", "columns": UNIQUE["columns"], "select": ["_key"]}
+        query["where"] = where
         answer = node.succeed("POST", "/v1/query", query)
-        assert (answer["index"], answer["rows"]) == ("email", [[f"users/{number:05}"]])
+        assert (answer["index"], answer["rows"]) == ("email", [{"_key": f"users/{number:05}"}])
         taken = node.send("PUT", "/v1/kv/users/new", {"email": f"u{number}"})
         assert taken.code == "unique_violation"
 

@@ -82,7 +82,7 @@ import Testing
         cluster.run(seconds: 1)
     }
 
-    @Test func theSeedStaysUntilEachHolderHasPlantedIt() throws {
+    @Test func theSeedStaysUntilEachVoterHasPlantedIt() throws {
         try beginMerge()
         try freeze(2, 3)
         try secure()
@@ -102,7 +102,7 @@ import Testing
         #expect(try StoredMerges.seeds(in: cluster.engine.latest).isEmpty && removesSource(on: 3))
     }
 
-    @Test func everyPresentVoterHasToSecureTheFreezes() throws {
+    @Test func everyVoterHasToSecureTheFreezes() throws {
         try beginMerge()
         try freeze(2, 3)
         try secure(on: [1, 2])
@@ -111,13 +111,10 @@ import Testing
         #expect(seeds.isEmpty && steps(2).last == .thaw && steps(3).last == .thaw)
     }
 
-    @Test func anOperatorMergesWithoutAnAbsentStoreWhichThenLosesItsSources() throws {
+    @Test func anOperatorWaitsForAnAbsentVoterAndNothingDrains() {
         cluster.stores[3]?.isUp = false
         cluster.run(seconds: 8)
-        try beginMerge()
-        try freeze(2, 3)
-        try secure(on: [1, 2])
-        #expect(seeds.first?.seed.holders == [StoreID(1), StoreID(2)] && removesSource(on: 3))
+        #expect(cluster.ask(.merge(border: border)).isInProgress && steps(2).isEmpty)
     }
 
     @Test func nothingMergesByItselfWhileAStoreIsAbsent() {

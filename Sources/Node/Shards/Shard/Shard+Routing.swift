@@ -218,17 +218,21 @@ extension Shard {
             case .refused: state.effects.append(.discardSnapshot(message.group, snapshot.position))
             }
             return false
-        case .append where state.isSplit && !directory.contains(message.group):
-            guard message.probed.map(directory.blocks) ?? !(isPlaced || directory.hasGap) else {
-                break
-            }
-            // A local region still has these keys, and will split or be destroyed. A refusal would
-            // make the leader send a snapshot that is not needed, or cannot be installed yet.
+        case .append where state.isSplit && isEarly(append: message):
             state.tell(message.group, .earlyAppend(message))
             return false
         default: break
         }
         return true
+    }
+
+    /// Whether local regions still have the keys, and will split, merge or be destroyed. A refusal
+    /// would make the leader send a snapshot that is not needed, or cannot be installed yet.
+    private func isEarly(append message: PeerMessage) -> Bool {
+        guard !directory.contains(message.group) else {
+            return placement.merges.planting[message.group] != nil
+        }
+        return message.probed.map(directory.blocks) ?? !(isPlaced || directory.hasGap)
     }
 
     /// History without it: (1) this store compacts at time 5000, (2) it receives a region whose

@@ -25,18 +25,13 @@ package struct MergeSeed: Hashable, Sendable {
     package let membership: Membership
     /// At least two neighbours, in the order of their keys.
     package let parts: [MergePart]
-    /// The stores that have confirmed all freezes. They are a majority of the voters.
-    package let holders: [StoreID]
-
-    package init(group: GroupID, membership: Membership, parts: [MergePart], holders: [StoreID]) {
-        (self.group, self.membership, self.parts, self.holders) = (
-            group, membership, parts, holders
-        )
-    }
-
     /// Whether version 0.6.0 has stored this seed. Its parts then replace the sources, which the
     /// stores may have destroyed.
-    package var hasKeys: Bool { holders.isEmpty }
+    package internal(set) var hasKeys = false
+
+    package init(group: GroupID, membership: Membership, parts: [MergePart]) {
+        (self.group, self.membership, self.parts) = (group, membership, parts)
+    }
 
     package var region: RegionDescriptor {
         let epoch = parts.map(\.region.route.epoch).reduce(0, max) + 1

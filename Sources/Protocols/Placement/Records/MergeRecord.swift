@@ -111,19 +111,19 @@ extension MergeSeed {
         bytes.appendField(2, varint: group.number)
         membership.append(3, to: &bytes)
         for part in parts { part.append(4, to: &bytes) }
-        for store in holders { bytes.appendField(5, varint: UInt64(store.number)) }
+        bytes.appendField(5, bool: !hasKeys)
     }
 
     init(reading reader: WireReader) throws(DecodeError) {
         var reader = reader
         var (group, membership, parts) = (GroupID(0), Membership(), [MergePart]())
-        var holders: [StoreID] = []
+        var isInPlace = false
         while let field = try reader.next() {
             switch field.number {
             case 2: group = GroupID(try reader.varint(field))
             case 3: membership = try Membership(reading: reader.message(field))
             case 4: parts.append(try MergePart(reading: reader.message(field)))
-            case 5: holders.append(StoreID(UInt32(clamping: try reader.varint(field))))
+            case 5: isInPlace = try reader.bool(field)
             default: try reader.skip(field)
             }
         }
@@ -131,6 +131,7 @@ extension MergeSeed {
         guard group > .first, parts.count > 1,
             zip(ranges, ranges.dropFirst()).allSatisfy({ $0.end == $1.start })
         else { throw DecodeError(expected: "a seed of neighbouring regions", offset: reader.end) }
-        self.init(group: group, membership: membership, parts: parts, holders: holders)
+        self.init(group: group, membership: membership, parts: parts)
+        hasKeys = !isInPlace
     }
 }

@@ -247,7 +247,7 @@ struct ActiveCluster: Sendable {
     }
 
     mutating func write(into batch: inout WriteBatch) {
-        guard isLoaded, !merges.write(map, chart, into: &batch) else { return }
+        guard isLoaded, !merges.write(map, into: &batch) else { return }
         reports.write(to: map, into: &batch)
     }
 

@@ -69,21 +69,16 @@ struct Merge: Sendable {
         sources.dropFirst().contains { $0.region.range.start == border }
     }
 
-    /// The seed, once the map and the disks of all present voters have the freezes. These must be a
-    /// majority, because the other stores give up their keys.
-    func seed(of group: GroupID, _ map: ClusterMap, _ chart: StoreChart) -> MergeSeed? {
+    /// The seed, once the map and the disks of all voters have the freezes. A voter without them
+    /// would lose its copies, and need a snapshot of all keys.
+    func seed(of group: GroupID, _ map: ClusterMap) -> MergeSeed? {
         let records = regions.compactMap { map[$0]?.record }
         guard phase == .freezing, records.map(\.region) == frozen,
-            records.allSatisfy({ $0.voterStores == records[0].voterStores })
+            records.allSatisfy({ $0.voterStores == records[0].voterStores }),
+            awaitedVoters(map).isEmpty
         else { return nil }
-        let voters = records[0].voterStores
-        let confirmed = voters.filter(holders.contains)
-        guard 2 * confirmed.count > voters.count, awaitedVoters(map, chart).isEmpty else {
-            return nil
-        }
         return MergeSeed(
-            group: group, membership: records[0].membership, parts: sources.compactMap(\.part),
-            holders: confirmed)
+            group: group, membership: records[0].membership, parts: sources.compactMap(\.part))
     }
 
     mutating func receive(_ message: MergeMessage, from store: StoreID) {
@@ -123,7 +118,7 @@ struct Merge: Sendable {
         at now: Instant, into effects: inout [Director.Effect]
     ) throws(Failure) {
         try check(map, running, at: now)
-        guard id.flatMap({ seed(of: $0, map, chart) }) == nil else { return }
+        guard id.flatMap({ seed(of: $0, map) }) == nil else { return }
         guard now < deadline else {
             let silent = awaited(in: map).map { sources[$0].id }
             throw Failure(regions: silent.isEmpty ? regions : silent, obstacle: .silent)
@@ -142,7 +137,7 @@ struct Merge: Sendable {
         if phase == .draining, awaited(in: map).isEmpty { enter(.freezing, at: now) }
         sendOrders(map, into: &effects)
         guard phase == .freezing, !exchange(&hasAskedVoters, with: true) else { return }
-        for store in awaitedVoters(map, chart) {
+        for store in awaitedVoters(map) {
             effects.append(.send(.merge(.secure(frozen)), to: store))
         }
     }
@@ -172,9 +167,9 @@ struct Merge: Sendable {
         }
     }
 
-    private func awaitedVoters(_ map: ClusterMap, _ chart: StoreChart) -> [StoreID] {
+    private func awaitedVoters(_ map: ClusterMap) -> [StoreID] {
         let voters = map[sources[0].id]?.record.voterStores ?? []
-        return voters.filter { !holders.contains($0) && chart[$0]?.isPresent == true }
+        return voters.filter { !holders.contains($0) }
     }
 
     private func checkLoad() throws(Failure) {

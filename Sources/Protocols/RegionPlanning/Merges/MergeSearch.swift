@@ -56,7 +56,7 @@ struct MergeSearch: Sendable {
         at border: Key, _ map: ClusterMap, _ chart: StoreChart, _ moves: Moves
     ) -> (AdminAnswer, [RegionDescriptor]?) {
         let waiting = AdminAnswer.inProgress(
-            "Both need a leader, the same stores, and a moment without a split or a restore.")
+            "Both need a leader, all their stores, and a moment without a split or a restore.")
         guard map.isComplete, !map.isAnySplitUnreported,
             let right = map.entries(from: border, limit: 1).first
         else { return (waiting, nil) }
@@ -83,7 +83,8 @@ struct MergeSearch: Sendable {
         let record = entry.record
         return entry.id != .first && entry.isMovable && entry.leader != nil && record.bytes > 0
             && record.membership.learners.isEmpty && !moves.contains(entry.id)
-            && map.mayShrink(entry.id) && chart.hasMajority(record.membership.voters.ids)
+            && map.mayShrink(entry.id)
+            && record.voterStores.allSatisfy { chart[$0]?.isPresent == true }
     }
 }
 

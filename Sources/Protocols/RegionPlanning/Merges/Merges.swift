@@ -25,6 +25,9 @@ struct Merges: Sendable {
         var dueAt: Instant
         /// The voters that need the seed no more.
         var served: Set<StoreID> = []
+
+        /// The stores that keep their sources until they plant the seed.
+        var holders: [StoreID] { seed.hasKeys ? [] : seed.membership.voters.ids.map(\.store) }
     }
 
     private let term: Term
@@ -149,10 +152,8 @@ struct Merges: Sendable {
 
     /// Adds a decision, or the deletion of seeds that are no longer needed.
     /// - Returns: whether the batch changes the map, and must contain no other such change.
-    mutating func write(_ map: ClusterMap, _ chart: StoreChart, into batch: inout WriteBatch)
-        -> Bool
-    {
-        if let (seed, edit) = decision(map, chart) {
+    mutating func write(_ map: ClusterMap, into batch: inout WriteBatch) -> Bool {
+        if let (seed, edit) = decision(map) {
             edit.write(into: &batch)
             StoredMerges.put(seed, into: &batch)
             writing = .decision(seed, edit)
@@ -165,11 +166,11 @@ struct Merges: Sendable {
     }
 
     /// A leader reports when it has committed an entry, so a majority has the data on disk. The
-    /// seed stays for the other holders, which would need a snapshot of all keys without it.
+    /// seed stays for the other voters, which would need a snapshot of all keys without it.
     private func isDelivered(_ delivery: Delivery, _ map: ClusterMap) -> Bool {
         guard let entry = map[delivery.seed.group] else { return true }
         return entry.leader != nil
-            && delivery.seed.holders.allSatisfy {
+            && delivery.holders.allSatisfy {
                 delivery.served.contains($0) || entry.record.membership.member(on: $0) == nil
             }
     }
@@ -177,13 +178,11 @@ struct Merges: Sendable {
     /// Whether a store has yet to pass the keys of this source on. History if it were told of the
     /// removal: (1) that message overtakes the seed, (2) all stores erase the keys.
     func needs(_ source: GroupID, on store: StoreID) -> Bool {
-        seeds.contains { $0.seed.holders.contains(store) && $0.seed.sources.contains(source) }
+        seeds.contains { $0.holders.contains(store) && $0.seed.sources.contains(source) }
     }
 
-    private func decision(_ map: ClusterMap, _ chart: StoreChart) -> (MergeSeed, MapEdit)? {
-        guard let group = spareID, let seed = attempt?.seed(of: group, map, chart) else {
-            return nil
-        }
+    private func decision(_ map: ClusterMap) -> (MergeSeed, MapEdit)? {
+        guard let group = spareID, let seed = attempt?.seed(of: group, map) else { return nil }
         let replaced = seed.sources.compactMap { map[$0]?.record }
         let bytes = replaced.map(\.bytes).reduce(0, +)
         let record = MapRecord(seed.region, membership: seed.membership, bytes: bytes)

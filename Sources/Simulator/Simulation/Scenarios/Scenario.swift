@@ -21,6 +21,7 @@
 ///                            `crash` a forwarded step is lost, and after `pause` it arrives.
 ///                            A resolver sends `status`, and `check` for a part.
 ///     locks                  how many parts are locked
+///     snapshots              how many were installed since the last `snapshots`
 ///     costs                  the work since the last `costs`; `costs begin` only forgets it
 ///     versions               how many versions of each key the log has left
 ///     partition 1 | 2 3      nothing passes from one side to another
@@ -270,6 +271,7 @@ package struct Scenario {
         case "costs":
             let costs = world.recorder.costs.take()
             if words.isEmpty { world.record(costs) }
+        case "snapshots": world.record("snapshots: \(exchange(&world.tally.snapshots, with: 0))")
         case "locks": world.record("locks: \(world.locks.count)")
         case "await" where words[0] == "step":
             world.waitForStep(words.dropFirst().joined(separator: " "))

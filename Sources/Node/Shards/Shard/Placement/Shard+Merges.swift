@@ -188,12 +188,11 @@ extension Shard {
         guard let planting = placement.merges.planting.removeValue(forKey: group) else {
             return invariant(false, "the host plants only the seed that it was given")
         }
-        let (seed, voters) = (planting.seed, planting.seed.membership.voters.ids)
+        let (seed, voters) = (planting.seed, planting.seed.membership.voters.ids.map(\.store))
         // A leader beside that of region 1 gets its timestamps without a message.
-        let able = seed.hasKeys ? voters.map(\.store) : seed.holders
         let first =
-            able.contains(planting.director)
-            ? planting.director : able[Int(group.number % UInt64(able.count))]
+            voters.contains(planting.director)
+            ? planting.director : voters[Int(group.number % UInt64(voters.count))]
         let new = NewRegion(
             descriptor: seed.region, start: seed.start(), parent: nil,
             clock: GroupClock(ownFor: settings.ownClockFor), campaigns: first == planting.id.store)

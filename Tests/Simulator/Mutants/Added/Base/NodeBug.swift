@@ -339,7 +339,7 @@ package enum NodeBug: CaseIterable, Sendable {
     case arrivalKeepsFilterTime
     /// The replicas of a region that is frozen for a merge go on answering reads.
     case frozenRegionServesReads
-    /// A store passes the keys of a source on although it lacks the freeze.
+    /// A merge does not wait for a voter, which passes its keys on although it lacks the freeze.
     case laggingStorePlantsSeed
     /// A call for timestamps joins a request that was sent before it arrived.
     case lateCallsJoinGrant
