@@ -185,7 +185,8 @@ struct PlacementOperator {
             add(.configure(change))
         case .outage:
             let pause = shape.placement?.reportPause.wholeNanoseconds ?? 0
-            let limit = 3 * state.settings.replaceAfterSeconds * pause
+            // Not by the cluster's setting, whose default would outlast the world.
+            let limit = 3 * (shape.placement?.replaceAfterSeconds ?? 0) * pause
             return [.crash(node: node, downNanoseconds: limit)]
         case .loss where hasSpare && replicas >= 3:
             guard view.regions.allSatisfy({ $0.membership.voters.ids.count >= 3 }),

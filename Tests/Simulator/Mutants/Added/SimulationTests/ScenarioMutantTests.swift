@@ -62,6 +62,7 @@ import enum Base.Bug
         ("changesPassGrant", "watches"), ("changesPassLocks", "watches"),
         ("cluster.recoveryKeepsHistory", "watches"),
         ("cluster.survivorsPlanAlone", "placement"),
+        ("planner.mergesDuringRepair", "merges"), ("newLeaderAwaitsNotice", "async"),
         ("cutBackupIsRestored", "backups"), ("restoreClosesNothing", "backups"),
         ("childForgetsRestore", "backups"), ("lateBlockIsLoaded", "backups"),
         ("lostVersionsAreRead", "backups"), ("futureBackupIsRestored", "backups"),
