@@ -36,7 +36,8 @@ def test_connections_on_any_loop_carry_moves_and_survive_faults(cluster, start_l
 
 
 def test_reads_that_fill_a_loop_split_their_region_in_the_middle_until_they_end(cluster):
-    """The split depends on CPU time, so the loop needs a core to itself."""
+    """The split depends on CPU time, so the only loop of the store needs a core to itself."""
+    cluster.options[cluster.options.index("--cores") + 1] = "1"
     cluster.create(3)
     node = cluster.nodes[0]
     command = [PROGRAM, "bench", node.url, "--load", "--keys", "1000", "--duration", "600s"]
@@ -54,7 +55,7 @@ def test_reads_that_fill_a_loop_split_their_region_in_the_middle_until_they_end(
     cluster.configure(merge_after_seconds=5)
 
     def has_merged():
-        return all(region["end"] != border for region in node.get("/v1/regions")["regions"])
+        return all(region.get("end") != border for region in node.get("/v1/regions")["regions"])
 
     cluster.until(has_merged, "a merge", 1, seconds=120)
     assert node.get("/v1/raw/count")["count"] == 1000

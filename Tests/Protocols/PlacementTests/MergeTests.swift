@@ -102,6 +102,20 @@ import Testing
         #expect(try StoredMerges.seeds(in: cluster.engine.latest).isEmpty && removesSource(on: 3))
     }
 
+    @Test func aMergedRegionServesForAMomentBeforeItDrainsAgain() throws {
+        try beginMerge()
+        try freeze(2, 3)
+        try secure()
+        let seed = try #require(seeds.first).seed
+        let record = MapRecord(seed.region, membership: seed.membership, bytes: 2_000)
+        cluster.send([record], from: 1)
+        for store: UInt32 in [1, 2, 3] { receive(.planted(seed.group), from: store) }
+        let next = AdminRequest.merge(border: FakeCluster.border(2))
+        #expect(cluster.ask(next).isInProgress && steps(seed.group.number).isEmpty)
+        cluster.wait(.milliseconds(500))
+        #expect(cluster.ask(next).isInProgress && steps(seed.group.number) == [.drain])
+    }
+
     @Test func everyVoterHasToSecureTheFreezes() throws {
         try beginMerge()
         try freeze(2, 3)

@@ -187,7 +187,7 @@ struct ActiveCluster: Sendable {
         _ message: MergeMessage, from store: StoreID, at now: Now,
         into effects: inout [Director.Effect]
     ) {
-        merges.receive(message, from: store)
+        merges.receive(message, from: store, at: now.instant)
         merges.advance(map, chart, &moves, at: now.instant, into: &effects)
     }
 

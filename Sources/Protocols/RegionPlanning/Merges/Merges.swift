@@ -14,6 +14,11 @@ internal import Replication
 internal import Storage
 internal import Transactions
 
+extension Limits {
+    /// How long a merged region serves before the next merge: about twice the wait of its requests.
+    fileprivate static let ticksBetweenMerges = 2
+}
+
 struct Merges: Sendable {
     private enum Write: Sendable {
         case decision(MergeSeed, MapEdit)
@@ -44,6 +49,9 @@ struct Merges: Sendable {
     private var seeds: [Delivery] = []
     /// Why the last merge by hand has failed. Its regions serve for a while before the next try.
     private var refusal: (merge: Merge, answer: AdminAnswer, until: Instant)?
+    /// No merge begins earlier. History otherwise: (1) a script merges one border after another,
+    /// (2) each new region drains as soon as it has a leader, (3) its requests wait for seconds.
+    private var restsUntil = Instant.origin
     private(set) var finished: UInt64 = 0
 
     init(term: Term, options: PlacementOptions) {
@@ -52,7 +60,10 @@ struct Merges: Sendable {
     }
 
     private var isDeciding: Bool { if case .decision? = writing { true } else { false } }
-    private var mayBegin: Bool { attempt == nil && seeds.count < Limits.seedsWaiting }
+
+    private func mayBegin(at now: Instant) -> Bool {
+        attempt == nil && seeds.count < Limits.seedsWaiting && restsUntil <= now
+    }
 
     mutating func load(from data: any EngineView) throws(StorageError) {
         seeds = try StoredMerges.seeds(in: data).map { Delivery(seed: $0, dueAt: .origin) }
@@ -66,7 +77,7 @@ struct Merges: Sendable {
         at now: Instant, into effects: inout [Director.Effect]
     ) {
         // One at a time, because each makes the stores flush their data twice.
-        if maySearch, mayBegin, seeds.isEmpty, chart.settings.balances, map.isComplete,
+        if maySearch, mayBegin(at: now), seeds.isEmpty, chart.settings.balances, map.isComplete,
             chart.hasHeardAll,
             let run = search.next(map, chart, moves, at: now)
         {
@@ -89,7 +100,7 @@ struct Merges: Sendable {
         {
             return reason
         }
-        if let regions, mayBegin {
+        if let regions, mayBegin(at: now) {
             attempt = Merge(regions, quietFor: 0, term: term, options: options, at: now)
         }
         return answer
@@ -97,11 +108,12 @@ struct Merges: Sendable {
 
     // MARK: The attempt
 
-    mutating func receive(_ message: MergeMessage, from store: StoreID) {
+    mutating func receive(_ message: MergeMessage, from store: StoreID, at now: Instant) {
         attempt?.receive(message, from: store)
         guard case .planted(let group) = message else { return }
         for place in seeds.indices where seeds[place].seed.group == group {
             seeds[place].served.insert(store)
+            restsUntil = now + options.tick * Limits.ticksBetweenMerges
         }
     }
 
