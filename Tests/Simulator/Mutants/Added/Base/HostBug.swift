@@ -90,6 +90,6 @@ package enum HostBug: CaseIterable, Sendable {
     case replacedRecordAnswersView
     /// The records of a write that the engine has refused stay in the cache.
     case refusedWriteStaysCached
-    /// The put of an older version replaces the cached newest one.
-    case olderVersionReplacesRecord
+    /// The cache takes the last operation on any version of a key for its newest record.
+    case lastOperationReplacesRecord
 }

@@ -6,7 +6,7 @@ extension HostBug {
     /// The bugs of the cache of records.
     static let ofRecords: [HostBug] = [
         .cachedRecordIgnoresVersion, .laterRecordAnswersView, .earlierViewFillsCache,
-        .cachedRecordOutlastsRange, .replacedRecordAnswersView, .olderVersionReplacesRecord,
+        .cachedRecordOutlastsRange, .replacedRecordAnswersView, .lastOperationReplacesRecord,
         .refusedWriteStaysCached,
     ]
 
@@ -66,7 +66,7 @@ extension HostBug {
             .erasureEndsEarly, .firstRegionIsFoundedAgain, .expiryIsNotSuspended,
             .recoveryKeepsHistory, .survivorsPlanAlone, .copiesAreAccepted, .copiesSkipAbsentStores,
             .cachedRecordIgnoresVersion, .laterRecordAnswersView, .earlierViewFillsCache,
-            .cachedRecordOutlastsRange, .replacedRecordAnswersView, .olderVersionReplacesRecord,
+            .cachedRecordOutlastsRange, .replacedRecordAnswersView, .lastOperationReplacesRecord,
             .refusedWriteStaysCached:
             nil
         }
