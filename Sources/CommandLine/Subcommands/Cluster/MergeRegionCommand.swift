@@ -14,10 +14,10 @@ struct MergeRegionCommand: AsyncParsableCommand {
               martlet region merge --raw cache/m
               martlet region merge --kv accounts/5000
 
-            No key is copied, but the smaller region first moves to the stores of the larger
-            one. Together they must not exceed the size at which a region splits. Their
-            requests wait for a moment, and the merged region gets a new number. If no region
-            starts at the key, nothing happens.
+            No key is copied, but the smaller region first moves to the stores of the
+            larger one. Together they must not exceed the size at which a region splits.
+            Their requests wait for a moment, and the merged region gets a new number. If
+            no region starts at the key, nothing happens.
             """)
 
     @Argument(help: "The first key of the upper region.") var key: String

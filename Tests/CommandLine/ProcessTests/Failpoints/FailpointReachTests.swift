@@ -16,6 +16,7 @@ import Testing
     /// They take several nodes, and are reached by the tests of those.
     private static let ofClusters = [
         "snapshot.", "join.", "change.", "lead.", "peer.", "forward.", "destroy.", "erase.",
+        "merge.",
     ]
 
     @Test func everyPointIsReached() throws {
