@@ -31,6 +31,8 @@ struct RowWriter {
     private var columnBytes = 0
     private(set) var rowCount = 0
 
+    /// The room for a first row of a few columns, so that its buffer does not grow in small steps.
+    private static let firstRowBytes = 96
     private static let reservedBytesMax = 32 << 10
 
     init(_ outputs: [Query.Output], as format: RowFormat) {
@@ -56,6 +58,7 @@ struct RowWriter {
     }
 
     private mutating func beginRow() {
+        if json.capacity == 0 { reserve(byteCount: Self.firstRowBytes) }
         if format == .elements, rowCount > 0 { json.append(UInt8(ascii: ",")) }
     }
 

@@ -214,7 +214,7 @@ package struct Transaction: Hashable, Sendable {
         func isUndo(_ operation: Operation) -> Bool {
             if case .undo = operation { true } else { false }
         }
-        return has(.lone) && (then + otherwise).contains(where: isUndo)
+        return has(.lone) && (then.contains(where: isUndo) || otherwise.contains(where: isUndo))
     }
 
     /// The undo that loads a block of a backup.
