@@ -50,8 +50,8 @@ info:
     - Null is refused in `compare`, `if_etag`, `if_version`, `previous_value` and `until`, because
       the write would lose its condition. An operation that cannot have the field ignores its null,
       such as a get, or a put in a transaction.
-    - Null is refused as one of the two bounds of a deletion or an undo, and as an element of a list.
-      Within `value_json` or a patch, it is data.
+    - Null is refused as one of the two bounds of a deletion, an undo or a write by a condition, and
+      as an element of a list. Within `value_json` or a patch, it is data.
     - Empty means absent in `cursor`, which gives the first page, and in `prefix`, `start`, `end`,
       `columns`, `order_by`, `group_by`, `aggregates`, `Range` and `Last-Event-ID`. An empty bound
       still excludes the fields that a bound excludes, such as `key` or `all`.
@@ -825,10 +825,10 @@ paths:
       tags: [KV]
       summary: Read versioned keys in order, page by page, from one snapshot
       description: |
-        All pages show the state at the `version` of the first one: the cursor contains it. A page
-        ends at `limit`, at 4194304 bytes, or at the end of the range. Only the last page has no
-        `next_cursor`. With `Accept: application/x-ndjson` the response consists of lines, as in
-        rawScan.
+        All pages show the state at the `version` of the first one, which the cursor contains, unless
+        they have `at=latest`. A page ends at `limit`, at 4194304 bytes, or at the end of the range.
+        Only the last page has no `next_cursor`. With `Accept: application/x-ndjson` the response
+        consists of lines, as in rawScan.
 
         With `stream=true` one response has the whole range as `application/x-ndjson`: a line for
         each entry and common prefix in the order of their keys, and then a line with `version` and
@@ -847,7 +847,7 @@ paths:
         - { $ref: '#/components/parameters/KeysOnly' }
         - { $ref: '#/components/parameters/Delimiter' }
         - { $ref: '#/components/parameters/DelimiterBase64' }
-        - { $ref: '#/components/parameters/At' }
+        - { $ref: '#/components/parameters/ScanAt' }
         - { $ref: '#/components/parameters/Consistency' }
         - { $ref: '#/components/parameters/MaxStalenessSeconds' }
         - { $ref: '#/components/parameters/Replica' }
@@ -1265,7 +1265,8 @@ paths:
       description: |
         Each operation sees the writes of the earlier ones. If one fails, its result has `ok: false`
         and an `error`, and the others are still carried out. For an atomic batch use runTxn. With
-        `at` all operations read that version, and none may write.
+        `at` all operations read that version, and none may write. A write by a condition, as in
+        runTxn, is a transaction of its own.
 
         With `txn` the batch is one step of `get`, `put`, `delete`, `merge`, `patch`, `scan` and
         `count`. It takes its locks in the order of their keys, and fails as a whole. With
@@ -1306,6 +1307,20 @@ paths:
         those in `otherwise`. Later operations see the writes of earlier ones. The transaction is
         atomic and serializable: everything that it has read is still valid at the `version` of the
         response.
+
+        A comparison with bounds instead of `key` needs `"exists":false`. It is true if no row of the
+        range meets its `matching`, or without that if the range is empty.
+
+        A write by a condition is a `delete`, `merge` or `patch` with bounds and `matching` instead
+        of `key`. It changes the matching rows in the order of their keys, keeps their expiries, and
+        returns `count`. No earlier operation of its list may write into its range. Without `limit`
+        it changes the whole range. With `limit` it has to be alone in the transaction, and may end
+        early, even with a `count` of 0. While its result has `next`, send it again with these
+        bounds. Only with `limit` does it take `return_entry`, or for a delete `return_previous`.
+
+        The conditions of a transaction may examine 100000 rows in each region. More are 413
+        `request_too_large`, except with `limit`. A value of another type is 422 `type_mismatch`,
+        which names the key. After an error nothing is written.
       parameters:
         - { $ref: '#/components/parameters/Encoding' }
         - { $ref: '#/components/parameters/Pretty' }
@@ -1328,6 +1343,7 @@ paths:
               schema: { $ref: '#/components/schemas/TxnResult' }
               example: { succeeded: true, results: [{ ok: true }], version: '464200000000000007' }
         '413': { $ref: '#/components/responses/Problem' }
+        '422': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
   /v1/commit:
     post:
@@ -3342,6 +3358,13 @@ components:
         Read the state at this `version` instead of the newest. `getVersion` converts a time into
         one. If no leader is found, a replica that has the version serves a get, a scan or a count.
       schema: { type: string, pattern: '^[0-9]{1,20}$' }
+    ScanAt:
+      name: at
+      in: query
+      description: |
+        Read the state at this `version`, as in getEntry, or the newest with `latest`. That continues
+        a `cursor` from the same key, even if its version has expired.
+      schema: { type: string, pattern: '^([0-9]{1,20}|latest)$' }
     Time:
       name: time
       in: query
@@ -3730,7 +3753,13 @@ components:
         start_base64: { type: string }
         end: { type: string }
         end_base64: { type: string }
-        at: { type: string, pattern: '^[0-9]{1,20}$', description: The version to read; the newest by default. }
+        at:
+          type: string
+          pattern: '^([0-9]{1,20}|latest)$'
+          description: |
+            The version to read; by default that of the cursor, or else the newest. With `latest` a
+            cursor continues from the same position at the newest version. A row whose sorting
+            columns have changed may then be repeated or missed.
         cursor: { type: string, description: The `next_cursor` of the previous page. }
         limit:
           type: integer
@@ -3803,6 +3832,28 @@ components:
         value: { type: string, description: 'The constant. It is a string for all types, so that no client rounds it.' }
         values: { type: array, items: { type: string }, description: The constants of `in`. }
       example: { column: amount, op: lt, value: '25' }
+    RowFilter:
+      type: object
+      description: The conditions that select rows, as in TableQuery. It needs at least one in `where` or `where_any`.
+      additionalProperties: false
+      properties:
+        columns: { type: array, maxItems: 2048, items: { $ref: '#/components/schemas/QueryColumn' } }
+        where:
+          type: array
+          maxItems: 64
+          description: The conditions, which must all be true.
+          items: { $ref: '#/components/schemas/QueryCondition' }
+        where_any:
+          type: array
+          minItems: 1
+          maxItems: 64
+          description: Further conditions, of which at least one must be true.
+          items: { $ref: '#/components/schemas/QueryCondition' }
+        invalid:
+          type: string
+          pattern: '^(error|null)$'
+          description: With `null` a value of another type is NULL; `error` by default.
+      example: { columns: [{ name: state, type: text }], where: [{ column: state, op: eq, value: new }] }
     QueryOrder:
       type: object
       additionalProperties: false
@@ -4036,6 +4087,9 @@ components:
         `merge` (RFC 7396) and `patch` (RFC 6902): key, the patch as the value, create, return_entry,
         and the other fields of `put`; see patchValue. `insert`: prefix, value, ttl_seconds; see
         insertValue. An open transaction takes no `insert`, and a commit none of these three.
+        In runTxn and runBatch without `txn`, `delete`, `merge` and `patch` may have bounds and
+        matching instead of key. Both are then required, and the only other fields are the patch,
+        limit, and with limit return_entry, or return_previous for a `delete`.
       required: [op]
       properties:
         op: { $ref: '#/components/schemas/RawOpKind' }
@@ -4069,6 +4123,7 @@ components:
         must_be_absent: { type: boolean, description: Only for a `put` in an open transaction or its commit. That fails with `txn_conflict` if the key has a value. }
         create: { type: boolean }
         return_entry: { type: boolean }
+        matching: { $ref: '#/components/schemas/RowFilter' }
       additionalProperties: false
       example: { op: put, key: a, value: '1' }
     KvOpResult:
@@ -4078,7 +4133,8 @@ components:
         entries, common_prefixes, next_cursor. `count`: count. `delete_range`: count, dry_run.
         `increment`: value, expires_at. `touch`: expires_at, or found if the key has no value. In a
         batch each result has its version; with `txn`, only the reads of the snapshot have one.
-        `merge` and `patch`: entry, previous, expires_at. `insert`: key.
+        `merge` and `patch`: entry, previous, expires_at. `insert`: key. A write by a condition:
+        count, and with `limit` also next and the entries that it has asked for.
       required: [ok]
       properties:
         ok: { type: boolean, description: False with an `error`. }
@@ -4096,7 +4152,19 @@ components:
         error: { $ref: '#/components/schemas/Problem' }
         key: { type: string }
         key_base64: { type: string }
+        next: { $ref: '#/components/schemas/RemainingRange' }
       example: { ok: true, version: '464200000000000007' }
+    RemainingRange:
+      type: object
+      description: |
+        The keys that a write with `limit` has not examined. Send it again with these fields in place
+        of its bounds. There is no end if its range has none.
+      properties:
+        start: { type: string }
+        start_base64: { type: string }
+        end: { type: string }
+        end_base64: { type: string }
+      example: { start: jobs/0042, end: jobs0 }
     KvBatch:
       type: object
       required: [ops]
@@ -4129,6 +4197,9 @@ components:
 
         With `path` and `op`, it compares a member of a JSON value with `value_json`, or with the JSON
         text in `value`. For a missing member or key, or a value that is not JSON, only `is_null` holds.
+
+        Only in runTxn, it may have `prefix`, or `start` and `end`, instead of a key. It then needs
+        `"exists":false`, and is true if the range has no row, or none that meets `matching`.
       properties:
         key: { type: string, minLength: 1 }
         key_base64: { type: string, minLength: 1 }
@@ -4145,6 +4216,13 @@ components:
         at_least: { type: integer, format: int64 }
         path: { type: string, description: 'A JSON Pointer (RFC 6901), which is empty for the whole value.' }
         op: { type: string, enum: [eq, ne, lt, le, gt, ge, contains, is_null, not_null] }
+        prefix: { type: string }
+        prefix_base64: { type: string }
+        start: { type: string }
+        start_base64: { type: string }
+        end: { type: string }
+        end_base64: { type: string }
+        matching: { $ref: '#/components/schemas/RowFilter' }
       additionalProperties: false
       example: { key: seat/12, exists: false }
     Txn:
@@ -4331,7 +4409,7 @@ components:
           type: array
           minItems: 1
           maxItems: 10000
-          description: '`put`, `delete` and `delete_range`, without return_previous and dry_run.'
+          description: '`put`, `delete` and `delete_range`, without return_previous, dry_run and matching.'
           items: { $ref: '#/components/schemas/KvOp' }
         read_keys:
           type: array

@@ -85,11 +85,23 @@ def rows(need, *requests, body=None, statuses=(200, 201), **names):
 
 COMPARE = [{**KEY, "exists": True}]
 COMMIT = {"read_version": VERSION, "ops": [PUT]}
+MATCHED = {**RANGE, "matching": {"where": [{"column": "_key", "op": "eq", "value": "a/none"}]}}
+# The count of a write by a condition reveals values.
+ROW_WRITES = [
+    {"op": "delete", **MATCHED},
+    {"op": "merge", **MATCHED, "value": "{}", "limit": 1},
+    {"op": "patch", **MATCHED, "value": "[]"},
+]
 FAILPOINT = "/v1/debug/failpoints/{name}"
 
 OPERATIONS = {
     **keys("raw", "/v1/raw"),
     **keys("kv", "/v1"),
+    "POST /v1/batch": [
+        *keys("kv", "/v1")["POST /v1/batch"],
+        *(Case("kv:rw", "/v1/batch", {"ops": [write]}) for write in ROW_WRITES),
+        Case("admin", "/v1/batch", {"ops": [{**ROW_WRITES[0], "prefix": "a"}]}),
+    ],
     "POST /v1/raw/cas": [
         Case("raw:rw", "/v1/raw/cas", {**KEY, "previous_value": "1", "value": "2"})
     ],
@@ -104,6 +116,11 @@ OPERATIONS = {
         Case("kv:r", "/v1/txn", {"then": [{"op": "scan", **RANGE}, {"op": "count", **RANGE}]}),
         Case("kv:w", "/v1/txn", {"then": [PUT]}),
         Case("kv:rw", "/v1/txn", {"compare": COMPARE, "then": [PUT]}),
+        Case("kv:r", "/v1/txn", {"compare": [{**RANGE, "exists": False}]}),
+        Case("kv:r", "/v1/txn", {"compare": [{**MATCHED, "exists": False}]}),
+        Case("admin", "/v1/txn", {"compare": [{"start": "a/", "exists": False}]}),
+        *(Case("kv:rw", "/v1/txn", {"then": [write]}) for write in ROW_WRITES),
+        Case("admin", "/v1/txn", {"then": [{**ROW_WRITES[1], "prefix": "a"}]}),
         # The branch that is not taken counts too.
         Case("admin", "/v1/txn", {"compare": COMPARE, "otherwise": [{"op": "get", "key": "z"}]}),
     ],

@@ -31,6 +31,12 @@ STEPS = [{"op": "increment", "path": "/n", "value": 1}]
 KV = TXN | {
     op: TXN[op] | {"if_version", "if_absent"}
     for op in ("put", "delete", "touch", "increment", *PATCHES)}
+# What the writes by a condition take. Random text is hardly ever a condition either.
+ROW_WRITES = {"delete": {*BOUNDS, "matching", "limit", "return_previous"}}
+ROW_WRITES |= dict.fromkeys(PATCHES, {*BOUNDS, "matching", "limit", "value", "return_entry"})
+ROW_FILTER = {
+    "columns": [{"name": "n", "type": "int64"}], "where": [{"column": "n", "op": "not_null"}],
+    "invalid": "null"}
 COMMIT = {
     "put": {"key", "value", "ttl_seconds"}, "delete": {"key"}, "delete_range": {*BOUNDS, "all"}}
 STEP = {

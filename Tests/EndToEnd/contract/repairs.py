@@ -1,8 +1,10 @@
 # Random requests, changed so that openapi.yaml's prose allows them as well.
 import base64
 
+from matching_rules import is_alone, is_row_write, names_rows
 from operation_fields import (
-    BOUNDS, CONDITIONS, KV, OPS, OWN_TAG, PATCHES, RAW, RULE, STEPS, TWINS, is_version, plain)
+    BOUNDS, CONDITIONS, KV, OPS, OWN_TAG, PATCHES, RAW, ROW_FILTER, ROW_WRITES, RULE, STEPS, TWINS,
+    TXN, is_version, plain)
 
 
 def repaired(space, op, raw, conditions=()):
@@ -80,8 +82,29 @@ def repaired_undo(raw):
     return fields
 
 
-def repaired_comparison(raw):
+def repaired_rows(op, raw, names):
+    fields = repaired({op: names}, op, raw)
+    if not any(fields[name] for name in fields if plain(name) in BOUNDS):
+        without(fields, *BOUNDS)
+        fields["prefix"] = "k"
+    return fields | ({"matching": ROW_FILTER} if "matching" in raw else {})
+
+
+def repaired_operation(space, raw, is_first, may_have_limit):
+    if "matching" not in raw or not is_row_write(space, raw) or not is_first:
+        return repaired(space, raw["op"], raw)
+    fields = repaired_rows(raw["op"], raw, ROW_WRITES[raw["op"]])
+    if "limit" not in fields or not may_have_limit:
+        without(fields, "limit", "return_entry", "return_previous")
+    return fields
+
+
+def repaired_comparison(space, raw):
+    if space is TXN and names_rows(raw) and not raw.keys() & {"key", "key_base64"}:
+        bounds = {name: raw[name] for name in raw if name != "op"}
+        return repaired_rows("compare", bounds, {*BOUNDS}) | {"exists": False}
     fields = {"key": "k"} | raw if "key_base64" not in raw else dict(raw)
+    without(fields, *BOUNDS, "matching")
     repair_twins(fields)
     if fields.keys() & {"path", "op", "value_json"}:
         op, value = fields.get("op", "eq"), fields.get("value_json", 1)
@@ -101,10 +124,13 @@ def repaired_comparison(raw):
 def repaired_lists(space, names, body):
     """A put in place of an op that the space does not have."""
     body = {name: body[name] for name in body if name != "compare" or space is not KV}
+    is_batch = space is KV
     for name in names:
         if name in body:
             ops = [op if op["op"] in space else op | {"op": "put"} for op in body[name][:OPS]]
-            body[name] = [repaired(space, op["op"], op) for op in ops]
+            body[name] = [
+                repaired_operation(space, op, is_batch or index == 0, is_batch or is_alone(body))
+                for index, op in enumerate(ops)]
     if not any(body.get(name) for name in names):
         body[names[0]] = [{"op": "delete", "key": "k"}]
     if "read_version" in body:
@@ -115,7 +141,7 @@ def repaired_lists(space, names, body):
             repaired({"scan": {*BOUNDS}}, "scan", read)
             for read in body.get("read_ranges", [])[:OPS]]
     if "compare" in body:
-        body["compare"] = [repaired_comparison(element) for element in body["compare"][:OPS]]
+        body["compare"] = [repaired_comparison(space, each) for each in body["compare"][:OPS]]
     return body
 
 

@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import absent_stores  # noqa: E402
 import index_definitions  # noqa: E402, F401
 from json_rules import judge_creation, judge_member, judge_patch, judge_prefix  # noqa: E402
+from matching_rules import judge_range_comparison, judge_row_writes, names_rows  # noqa: E402
 from operation_fields import (  # noqa: E402
     ADDRESS, BODIES, BOUNDS, CONDITIONS, KEY_BYTES, KV, LISTS, OWN_TAG, QUERIES, RAW, READS_ONLY,
     RULE, PATCHES, STEPS, STEP_PARAMETERS, STEP_PATHS, TAGS, VALUES, VALUE_BYTES, is_version, plain)
@@ -113,7 +114,9 @@ def judge_changes(query: dict[str, object]) -> None:
         raise Wrong("a version is one that an answer told")
 
 
-def judge_comparison(raw):
+def judge_comparison(space, raw):
+    if names_rows(raw):
+        return judge_range_comparison(space, raw)
     fields = decoded(raw)
     if not 0 < len(fields.get("key", b"")) <= KEY_BYTES:
         raise Wrong("a key is needed, not empty, and limited in bytes")
@@ -133,10 +136,10 @@ def judge_lists(space, names, body):
         raise Wrong("at least one operation or comparison")
     if any(op["op"] not in space for op in ops) or (space is KV and "compare" in body):
         raise Wrong("an op goes with its space, and a batch compares only as a step")
-    for op in ops:
+    for op in judge_row_writes(space, names, body):
         judge(space, op["op"], op)
     for comparison in body.get("compare", []):
-        judge_comparison(comparison)
+        judge_comparison(space, comparison)
     for read in body.get("read_keys", []):
         judge({"get": {"key"}}, "get", read)
     for read in body.get("read_ranges", []):

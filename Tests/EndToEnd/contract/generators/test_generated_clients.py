@@ -27,7 +27,7 @@ def test_every_operation_with_hostile_keys(recorded, start, generated):
 
         assert last_line("client.py").endswith("service")
         assert last_line("client_versioned.py").endswith("undo")
-        for part in ("regions", "backups", "queries", "spelling", "open"):
+        for part in ("regions", "backups", "queries", "matching", "spelling", "open"):
             assert last_line(f"client_{part}.py") == part
         start("--join", url)
         assert last_line("client_placement.py") == "placement"

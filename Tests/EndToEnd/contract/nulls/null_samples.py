@@ -81,8 +81,18 @@ READ_SET = {"read_version": "$version", "read_keys": [KEY], "read_ranges": RANGE
 GUARDED = {"compare": COMPARISONS[:1], "ops": WRITES[:1]}
 
 COLUMNS = [{"name": "n", "type": "int64"}, {"name": "t", "type": "int64", "path": "n"}]
+MATCHING: Json = {"columns": COLUMNS[:1], "where": [{"column": "n", "op": "ge", "value": "2"}]}
+MATCHING |= {"where_any": [{"column": "n", "op": "in", "values": ["2", "3"]}], "invalid": "null"}
+MATCHED = having({"matching": MATCHING}, RANGES)
+ROW_WRITES = ops(
+    delete=[*MATCHED, MATCHED[0] | {"limit": 1} | PREVIOUS],
+    merge=[MATCHED[1] | {"value_json": {"n": 5}, "limit": 1, "return_entry": True}],
+    patch=[MATCHED[0] | {"value": '[{"op":"remove","path":"/n"}]'}],
+)
+RANGE_COMPARISONS = having({"exists": False}, [RANGES[0], *MATCHED])
 QUERIES: list[Json] = [
     {"cursor": "$cursor", "limit": 1, "invalid": "null", "select": ["_key"]},
+    {"cursor": "$cursor", "at": "latest", "select": ["_key"]},
     RANGES[1] | {"at": "$version", "columns": COLUMNS},
     RANGES[0] | {"aggregates": [{"op": "max", "column": "_key", "name": "last"}]},
     RANGES[0] | {"group_by": ["_key"], "aggregates": [{"op": "count"}]},
@@ -135,11 +145,11 @@ SAMPLES: dict[str, list[Sample]] = {
     "streamQuery": given(columns="n:int64", invalid="null"),
     "runQuery": bodies(*QUERIES),
     "runBatch": bodies(*each_in("ops", READS + having(VERSION, KEY_WRITES) + OTHER_WRITES))
-    + bodies({"ops": ops(delete=[KEY | VERSION | ABSENT])})
+    + bodies({"ops": ops(delete=[KEY | VERSION | ABSENT])}, *each_in("ops", ROW_WRITES))
     + bodies(*each_in("ops", STEPS), GUARDED, txn="$txn"),
     "runTxn": bodies(
-        *each_in("then", READS + KEY_WRITES + OTHER_WRITES),
-        *each_in("compare", COMPARISONS),
+        *each_in("then", READS + KEY_WRITES + OTHER_WRITES + ROW_WRITES),
+        *each_in("compare", COMPARISONS + RANGE_COMPARISONS),
         {"compare": [KEY | {"exists": False}], "otherwise": WRITES},
     ),
     "commitWrites": bodies(
