@@ -35,7 +35,7 @@ extension Client {
             let text = try await call.queryText(of: arguments, at: version)
             return {
                 let page = try await call.rows(
-                    of: text, in: keys, at: version, cursor: $0, rest: $1)
+                    of: text, in: keys, at: version?.description, cursor: $0, rest: $1)
                 return Pages.Part(
                     elements: page.rows, cursor: page.cursor, missingColumns: page.missingColumns)
             }
@@ -44,13 +44,18 @@ extension Client {
 
     /// Returns one page of a `query`, also of a sorted one. The same call with its cursor continues
     /// at the same version.
-    /// - Parameter limit: by default 100 rows, or all groups that are not sorted.
+    /// - Parameters:
+    ///   - limit: by default 100 rows, or all groups that are not sorted.
+    ///   - latest: continues at the newest version instead of the cursor's, which expires. A row
+    ///     whose sorting columns have changed may then be repeated or missed.
     public func queryPage(
         _ keys: Keys, columns: String = "", select: String? = nil,
         where conditions: [Condition] = [], whereAny: [Condition]? = nil, groupBy: String = "",
         aggregates: String = "", orderBy: String = "", limit: Int? = nil, invalidNull: Bool = false,
-        index: String? = nil, at version: Version? = nil, cursor: String? = nil
+        index: String? = nil, at version: Version? = nil, cursor: String? = nil,
+        latest: Bool = false
     ) async throws -> RowPage {
+        let moment = try Self.moment(version, latest: latest)
         let arguments = QueryArguments(
             keys: keys, columns: columns, select: select, conditions: conditions,
             whereAny: whereAny, groupBy: groupBy, aggregates: aggregates, orderBy: orderBy,
@@ -60,7 +65,7 @@ extension Client {
         let isGrouped = !text.groupColumns.isEmpty || !text.aggregates.isEmpty
         text.isPaged = !text.order.isEmpty
         let limit = limit ?? (isGrouped && !text.isPaged ? nil : RowPage.rowsDefault)
-        return try await call.rows(of: text, in: keys, at: version, cursor: cursor, rest: limit)
+        return try await call.rows(of: text, in: keys, at: moment, cursor: cursor, rest: limit)
     }
 
     /// A part of the result of a query.
@@ -124,9 +129,9 @@ extension Client {
     }
 
     func rows(
-        of text: QueryText, in keys: Keys, at version: Version?, cursor: String?, rest: Int?
+        of text: QueryText, in keys: Keys, at moment: String?, cursor: String?, rest: Int?
     ) async throws -> RowPage {
-        let body = text.body(at: version?.description, rest: rest, cursor: cursor?.keyBytes) {
+        let body = text.body(at: moment, rest: rest, cursor: cursor?.keyBytes) {
             if let start = keys.start { $0.twin("start", "start_base64", start) }
             if let end = keys.end { $0.twin("end", "end_base64", end) }
         }
@@ -150,7 +155,8 @@ extension Client {
         var cursor: String?
         repeat {
             let part = try await rows(
-                of: probe, in: keys, at: version, cursor: cursor, rest: Limits.entriesPerPageDefault
+                of: probe, in: keys, at: version?.description, cursor: cursor,
+                rest: Limits.entriesPerPageDefault
             )
             let found = names.subtracting(
                 part.missingColumns.map { Set($0.map(\.keyBytes)) } ?? names)
@@ -160,7 +166,7 @@ extension Client {
         return false
     }
 
-    private static let space = UInt8(ascii: " ")
+    static let space = UInt8(ascii: " ")
 
     static func list(_ text: String, keepsSpaces: Bool) -> Bytes {
         keepsSpaces ? Bytes(text.utf8) : withoutSpaces(Bytes(text.utf8))

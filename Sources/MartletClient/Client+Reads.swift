@@ -74,17 +74,30 @@ extension Client {
     /// Returns up to `limit` entries of a range. The same call with their cursor continues.
     ///
     /// A cursor of another range is refused, so it may come from a user.
+    /// - Parameter latest: continues at the newest version instead of the cursor's, which expires.
     public func page(
         _ keys: Keys = .all, limit: Int = 100, reverse: Bool = false, keysOnly: Bool = false,
-        at version: Version? = nil, cursor: String? = nil
+        at version: Version? = nil, cursor: String? = nil, latest: Bool = false
     ) async throws -> EntryPage {
-        let listing = listing(keys, reverse: reverse, keysOnly: keysOnly, at: version)
+        let moment = try Self.moment(version, latest: latest)
+        let listing = listing(keys, reverse: reverse, keysOnly: keysOnly, at: moment)
         return try await readPage(of: listing, limit: limit, cursor: cursor, as: .read)
+    }
+
+    /// The value of `at` in the request for a page.
+    static func moment(_ version: Version?, latest: Bool) throws -> String? {
+        guard latest else { return version?.description }
+        guard version == nil else {
+            throw MartletError(argument: "at and latest exclude each other. Leave out one.")
+        }
+        return "latest"
     }
 
     /// The parameters of all pages. They include an empty start, because without any bound the node
     /// would take the range from the cursor.
-    private func listing(_ keys: Keys, reverse: Bool, keysOnly: Bool, at version: Version?)
+    private func listing(
+        _ keys: Keys, reverse: Bool, keysOnly: Bool, at version: (any CustomStringConvertible)?
+    )
         -> [String]
     {
         [

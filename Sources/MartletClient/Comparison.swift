@@ -14,6 +14,20 @@ extension Client {
             part = .fixed(condition.with("key", bytes: key.keyBytes))
         }
 
+        private init(withoutRows rows: SentObject) {
+            part = .fixed(rows.with("exists", json: Bytes("false".utf8)))
+        }
+
+        /// No key of the range has a value. For the opposite, swap `then` and `otherwise`.
+        public static func empty(_ keys: Keys) -> Comparison {
+            Comparison(withoutRows: keys.fields)
+        }
+
+        /// No row matches. For the opposite, swap `then` and `otherwise`.
+        public static func absent(matching rows: Matching) -> Comparison {
+            Comparison(withoutRows: rows.fields)
+        }
+
         public static func exists(_ key: any MartletKey) -> Comparison {
             Comparison(key, SentObject().with("exists", flag: true))
         }

@@ -26,7 +26,8 @@ extension Client.Outcome.Result: CustomStringConvertible {
     public var description: String {
         let parts = [
             entry.map { "entry: \($0)" }, key.map { "key: \(shown($0))" },
-            number.map { "number: \($0)" }, "found: \(found)",
+            number.map { "number: \($0)" }, entries.isEmpty ? nil : "entries: \(entries)",
+            next.map { "next: \(shown($0.range.start.bytes))" }, "found: \(found)",
         ]
         return "Result(\(parts.compactMap(\.self).joined(separator: ", ")))"
     }

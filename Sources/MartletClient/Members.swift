@@ -91,6 +91,13 @@ extension Client.Operation {
     ) throws -> Self {
         try merge(key, patch as any Encodable, create: create, ttl: ttl, returnEntry: returnEntry)
     }
+
+    public static func merge(
+        matching rows: Client.Matching, _ patch: Client.Members, limit: Int? = nil,
+        returnEntry: Bool = false
+    ) throws -> Self {
+        try merge(matching: rows, patch as any Encodable, limit: limit, returnEntry: returnEntry)
+    }
 }
 
 extension Client.Transaction {

@@ -4,16 +4,28 @@ internal import JSONBytes
 
 extension Client {
     public struct Operation: Sendable {
-        let fields: SentObject
+        /// All fields except those of `rows`.
+        private let ownFields: SentObject
         let isWrite: Bool
+        /// The rows of a write by a condition.
+        var rows: Matching?
+        private(set) var hasLimit = false
         /// Replaces `fields` in a patch that tests a date.
         private var datedPart: TransactionPart?
+
+        var fields: SentObject { rows?.fields.with(membersOf: ownFields) ?? ownFields }
 
         var part: TransactionPart { datedPart ?? .fixed(fields) }
 
         private init(_ name: String, _ fields: SentObject, isWrite: Bool = true) {
-            self.fields = fields.with("op", text: name)
+            ownFields = fields.with("op", text: name)
             self.isWrite = isWrite
+        }
+
+        private init(_ name: String, _ rows: Matching, limit: Int?, _ fields: SentObject) {
+            self.init(name, fields.with("limit", number: limit))
+            self.rows = rows
+            hasLimit = limit != nil
         }
 
         public static func get(_ key: any MartletKey) -> Operation {
@@ -90,6 +102,40 @@ extension Client {
             return patch
         }
 
+        /// Deletes the rows that match, and returns their `number`.
+        /// - Parameters:
+        ///   - limit: changes at most so many rows in the order of their keys, and returns `next`.
+        ///     The operation is then alone in its transaction; see `Client.steps(of:)`.
+        ///   - returnPrevious: returns the deleted `entries`. It needs a `limit`.
+        public static func delete(
+            matching rows: Matching, limit: Int? = nil, returnPrevious: Bool = false
+        ) -> Operation {
+            let fields = SentObject().with("return_previous", flag: returnPrevious)
+            return Operation("delete", rows, limit: limit, fields)
+        }
+
+        /// Merges the patch into each row that matches; see `delete(matching:)` for `limit`.
+        /// - Parameter returnEntry: returns the new `entries`. It needs a `limit`.
+        public static func merge(
+            matching rows: Matching, _ patch: any Encodable, limit: Int? = nil,
+            returnEntry: Bool = false
+        ) throws -> Operation {
+            let fields = SentObject().with("value", bytes: try ValueCoding.stored(patch))
+            return Operation(
+                "merge", rows, limit: limit, fields.with("return_entry", flag: returnEntry))
+        }
+
+        /// Applies the steps to each row that matches, like `merge(matching:)`. A `test` of a
+        /// `Date` accepts only this library's spelling, so make it a condition instead.
+        public static func patch(
+            matching rows: Matching, _ steps: [Step], limit: Int? = nil, returnEntry: Bool = false
+        ) -> Operation {
+            let patch = SentObject.array(steps.map { $0.fields(for: nil) })
+            let fields = SentObject().with("value", bytes: patch)
+            return Operation(
+                "patch", rows, limit: limit, fields.with("return_entry", flag: returnEntry))
+        }
+
         private static func change(
             _ name: String, _ key: any MartletKey, _ patch: Bytes, _ create: Bool, _ ttl: Duration?,
             _ returnEntry: Bool
@@ -107,8 +153,13 @@ extension Client {
             public let entry: Entry?
             /// The new key of an `insert`.
             public let key: [UInt8]?
-            /// The sum of an `increment`, or the number of keys of a `count` or a `deleteRange`.
+            /// The sum of an `increment`, or the number of keys of a `count`, a `deleteRange` or a
+            /// write by a condition.
             public let number: Int?
+            /// The rows of a write by a condition, with `returnEntry` or `returnPrevious`.
+            public let entries: [Entry]
+            /// The keys that a write with a `limit` has not examined; nil at the end of its range.
+            public let next: Keys?
             /// False if the key of a `get` or a `touch` has no value.
             public let found: Bool
             /// Always nil, because a node refuses a mistaken patch.
@@ -133,9 +184,21 @@ extension Client {
                         try Entry($0, version: version)
                     },
                     key: $0.key, number: $0.number("value") ?? $0.number("count"),
+                    entries: try ($0["entries"] == nil ? [] : $0.objects("entries")).map {
+                        try Entry($0, version: version)
+                    },
+                    next: try $0["next"].map { try Keys(bounds: required($0.object)) },
                     found: $0["found"]?.bool ?? true)
             }
         }
+    }
+}
+
+extension Client.Keys {
+    fileprivate init(bounds: JSONMembers) throws {
+        self = .range(
+            start: try required(bounds.bytes("start", "start_base64")),
+            end: bounds.bytes("end", "end_base64"))
     }
 }
 

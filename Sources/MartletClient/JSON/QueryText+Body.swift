@@ -31,13 +31,24 @@ extension QueryText {
 
     /// Its conditions for a watch; nil if it has none, or too many.
     var matching: String? {
+        let json = conditionsObject(invalidNull: false)
+        guard !(conditions + alternatives).isEmpty, json.count <= Limits.matchingBytes else {
+            return nil
+        }
+        return String(decoding: json, as: UTF8.self)
+    }
+
+    /// Its conditions for a comparison of a range, or for a write.
+    package var matchingOfTransaction: Bytes { conditionsObject(invalidNull: isInvalidNull) }
+
+    private func conditionsObject(invalidNull: Bool) -> Bytes {
         let used = Set((conditions + alternatives).map(\.column))
         var json = JSONWriter()
         json.beginObject()
         writeConditions(on: columns.filter { used.contains($0.name) }, to: &json)
+        if invalidNull { json.member("invalid", "null") }
         json.endObject()
-        guard !used.isEmpty, json.bytes.count <= Limits.matchingBytes else { return nil }
-        return String(decoding: json.bytes, as: UTF8.self)
+        return json.bytes
     }
 
     private func writeConditions(on columns: [Column], to json: inout JSONWriter) {

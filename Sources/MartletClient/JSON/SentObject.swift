@@ -45,6 +45,11 @@ struct SentObject: Sendable {
         with(name, json: Self.array(list))
     }
 
+    consuming func with(membersOf other: SentObject) -> SentObject {
+        members += other.members
+        return self
+    }
+
     /// A node takes whole seconds, so the time is rounded up.
     consuming func with(ttl: Duration?) -> SentObject {
         guard let (seconds, rest) = ttl?.components else { return self }

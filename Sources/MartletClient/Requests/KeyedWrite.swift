@@ -26,9 +26,13 @@ package struct KeyedWrite: Sendable {
 
     /// - Parameter name: the `Idempotency-Key`; nil for a new one.
     package init(_ request: ClientRequest, name: String?) {
-        self.name = name ?? "martlet-" + String(UInt128.random(in: .min ... .max), radix: 36)
+        self.name = name ?? Self.newName()
         self.request = request
         self.request.headers.append(ClientHeader("idempotency-key", self.name))
+    }
+
+    package static func newName() -> String {
+        "martlet-" + String(UInt128.random(in: .min ... .max), radix: 36)
     }
 
     /// Repeats the write at the following nodes.
@@ -61,7 +65,7 @@ package struct KeyedWrite: Sendable {
     }
 
     /// Whether the transaction was decided: it has committed, or its failure is recorded.
-    private static func isOutcome(_ response: ClientResponse) -> Bool {
+    package static func isOutcome(_ response: ClientResponse) -> Bool {
         response.isSuccess || response["martlet-replayed"] != nil
             || recordedCodes.contains(response.problem?.text("code") ?? "")
     }
