@@ -21,7 +21,7 @@ package struct SQLTables {
         let isLinked: Bool
     }
 
-    /// The number of schemas that an import looks up, with a request each. A file with more first
+    /// The number of schemas that a command looks up, with a request each. A file with more first
     /// folders has an id there, and would otherwise cost a request for each key.
     private static let schemasMax = 100
     private static let slash = UInt8(ascii: "/")
@@ -39,10 +39,35 @@ package struct SQLTables {
     package func refuseSeparation(
         in range: KeyRange, version: UInt64? = nil, advice: (String) -> String
     ) async throws(CommandFailure) {
-        let schemas = Set([range.start, range.end].compactMap { $0.flatMap(Self.schema) })
-        for schema in schemas {
-            let whole = KeyRange(prefix: Key(Bytes(schema)))
-            guard range.overlaps(whole), !range.covers(whole) else { continue }
+        let schemas = Self.schemas(atEndsOf: range).filter {
+            !range.covers(KeyRange(prefix: Key(Bytes($0))))
+        }
+        try await refuseSeparation(in: range, of: schemas, version: version, advice: advice)
+    }
+
+    /// Fails if a change of some rows of this range could concern such a table. That also separates
+    /// them within a whole schema, so the first folders of a wider range are examined too.
+    package func refuseSeparation(ofRowsIn range: KeyRange, advice: String)
+        async throws(CommandFailure)
+    {
+        var schemas = Self.schemas(atEndsOf: range)
+        if !schemas.contains(where: { KeyRange(prefix: Key(Bytes($0))).covers(range) }) {
+            let query = "delimiter=/&keys_only=true&limit=\(Self.schemasMax)"
+            let folders = try await server.page(of: range, query).objects("common_prefixes")
+            schemas.formUnion(folders.compactMap { $0.bytes("prefix")?[...] })
+        }
+        try await refuseSeparation(in: range, of: schemas, version: nil) { _ in advice }
+    }
+
+    private static func schemas(atEndsOf range: KeyRange) -> Set<ArraySlice<UInt8>> {
+        Set([range.start, range.end].compactMap { $0.flatMap(schema) })
+    }
+
+    private func refuseSeparation(
+        in range: KeyRange, of schemas: Set<ArraySlice<UInt8>>, version: UInt64?,
+        advice: (String) -> String
+    ) async throws(CommandFailure) {
+        for schema in schemas where range.overlaps(KeyRange(prefix: Key(Bytes(schema)))) {
             for table in try await tables(in: schema) {
                 // One damaged description has to be repairable.
                 let hasDescription =

@@ -12,6 +12,20 @@ extension NodeClient {
         command(space.group + words, operand, because: reason)
     }
 
+    /// Returns the first page of a range. `query` contains further parameters.
+    package func page(of range: KeyRange, _ query: String) async throws(CommandFailure)
+        -> AnswerObject
+    {
+        var query = query
+        func bound(_ name: String, _ key: Key) {
+            query += "&\(name)=" + String(decoding: Base64.encodeForURL(key.bytes), as: UTF8.self)
+        }
+        bound("start_base64", range.start)
+        if let end = range.end { bound("end_base64", end) }
+        let response = try await call("GET", target("scan?\(query)"))
+        return try answer(response.body)
+    }
+
     /// The page of a scan that follows the one with this `next_cursor`.
     package func page(from cursor: String, limit: Int = Limits.entriesPerPageDefault)
         async throws(CommandFailure) -> AnswerObject

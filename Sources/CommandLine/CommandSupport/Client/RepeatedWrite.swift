@@ -27,9 +27,11 @@ package struct RepeatedWrite {
     private let server: NodeClient
     private let write: KeyedWrite
 
-    package init(_ request: ClientRequest, at server: NodeClient) {
+    /// - Parameter name: the `Idempotency-Key`; by default the user's, or a new one.
+    package init(_ request: ClientRequest, at server: NodeClient, name: String? = nil) {
         self.server = server
-        write = KeyedWrite(server.withTimeout(request), name: server.repetition?.idempotencyKey)
+        write = KeyedWrite(
+            server.withTimeout(request), name: name ?? server.repetition?.idempotencyKey)
     }
 
     /// Returns the response, whatever its status. The repetitions get one more timeout in total.

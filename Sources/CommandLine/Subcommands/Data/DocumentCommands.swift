@@ -3,6 +3,7 @@ internal import ArgumentParser
 internal import Base
 internal import CommandSupport
 internal import HTTPCore
+internal import JSONPatches
 internal import Settings
 
 struct PatchCommand: AsyncParsableCommand {
@@ -18,9 +19,17 @@ struct PatchCommand: AsyncParsableCommand {
               martlet kv patch users/1 '{"city":"Paris","phone":null}'
               martlet kv patch posts/1 '[{"op":"increment","path":"/likes","value":1}]'
               martlet kv patch settings --create < changes.json
+
+            With --prefix and a condition in place of the key, it changes the rows that
+            kv query finds. \(MatchingWrite.help)
+
+              martlet kv patch --prefix jobs/ --where tries:int64.gt.3 '{"dead":true}' --yes
+
+            If a patch must not apply twice, give --idempotency-key. You can then repeat
+            the command even after it was killed.
             """)
 
-    @Argument(help: "The key.") var key: String
+    @Argument(help: "The key. Leave it out for a patch by a condition.") var key: String?
     @Argument(help: "The patch. It is read from standard input if it is `-` or left out.")
     var patch: String?
 
@@ -36,20 +45,46 @@ struct PatchCommand: AsyncParsableCommand {
     @Flag(help: "Print the new value instead of the version. It may have up to 64 KiB.")
     var printValue = false
 
+    @Option(
+        help: ArgumentHelp(
+            "With a condition: patch rows whose keys begin with this text.", valueName: "prefix"))
+    var prefix: String?
+
+    @Flag(help: "With a condition: print how many rows match, and change nothing.")
+    var dryRun = false
+    @Flag(help: "With a condition: confirm that the rows are to be changed.") var yes = false
+
+    @OptionGroup var rows: MatchingOptions
     @OptionGroup var condition: VersionCondition
     @OptionGroup var form: TextForm
     @Flag(help: "Print the node's answer as JSON.") var json = false
     @OptionGroup var repetition: RepetitionOptions
     @OptionGroup var connection: ConnectionOptions
 
+    private var isByCondition: Bool { rows.given != nil || prefix != nil }
+
     func validate() throws {
+        if isByCondition {
+            // The only argument is the patch.
+            return try rows.check(
+                prefix: prefix, hasKey: patch != nil, isConfirmed: yes || dryRun,
+                forOneKey: [
+                    "--create": create, "--merge": merge, "--ttl": ttl != nil,
+                    "--print-value": printValue, VersionCondition.option: condition.tag != nil,
+                ])
+        }
+        if key == nil { throw ValidationError("Give a key, or --prefix and --where.") }
+        if yes || dryRun {
+            throw ValidationError("--yes and --dry-run go with --prefix and --where.")
+        }
         if ttl != nil, !create {
             throw ValidationError("--ttl needs --create. martlet kv touch changes an expiry.")
         }
     }
 
     func run() async throws {
-        let key = try form.key(key)
+        if isByCondition { return try await patchRows(with: key) }
+        let key = try form.key(key ?? "")
         var query = [
             form.query, create ? "create=true" : "", printValue ? "return_entry=true" : "",
         ]
@@ -66,6 +101,24 @@ struct PatchCommand: AsyncParsableCommand {
         guard printValue, !json else { return try server.printWritten(response, json: json) }
         let entry = try AnswerObject(response.body, of: server.origin).object("entry")
         emit(form.text(entry?.bytes("value") ?? []) + [0x0A])
+    }
+
+    private func patchRows(with argument: String?) async throws {
+        func write(at server: NodeClient) throws -> MatchingWrite {
+            try MatchingWrite(rows, prefix: prefix, form: form, json: json, at: server)
+        }
+        if dryRun { return try await write(at: connection.connect(to: .versioned)).count(.patch) }
+        let input = ValueInput(value: argument, form: form, command: "kv patch [OPTIONS]")
+        let (body, server) = try input.read(for: connection, in: .versioned)
+        let text = Bytes(body.trimmingPrefix("\u{FEFF}".utf8))
+        guard let kind = Patch.kind(ofJSON: text) else {
+            throw CommandFailure(
+                .dataWrong, "invalid_argument",
+                "the patch is no JSON object, and no array of steps",
+                advice: "the same with the patch as the only argument, without a key")
+        }
+        try await write(at: server).run(
+            kind == .merge ? .merge : .patch, value: text, name: repetition.idempotencyKey)
     }
 
     /// By RFC 7396, any other merge patch would replace the whole value.

@@ -14,18 +14,21 @@ internal import Terminal
 protocol KeySpaceOptions {
     associatedtype Moment: MomentOptions
     associatedtype Condition: ConditionOptions
+    associatedtype Rows: RowOptions
     static var space: KeyRoutes { get }
 }
 
 enum RawOptions: KeySpaceOptions {
     typealias Moment = NewestMoment
     typealias Condition = EtagCondition
+    typealias Rows = AllRows
     static let space = KeyRoutes.raw
 }
 
 enum VersionedOptions: KeySpaceOptions {
     typealias Moment = AnyMoment
     typealias Condition = VersionCondition
+    typealias Rows = MatchingOptions
     static let space = KeyRoutes.versioned
 }
 
@@ -135,6 +138,18 @@ private func checkVersion(_ text: String, of option: String) throws {
     throw ValidationError(
         "\(option) is \"\(TextTable.printable(text))\", and must be a version: a number that "
             + "martlet kv put prints.")
+}
+
+// MARK: The rows that a write of a range changes
+
+protocol RowOptions: ParsableArguments {
+    /// nil unless the user has given an option of a write by a condition.
+    var given: MatchingOptions? { get }
+}
+
+/// The raw space has no queries.
+struct AllRows: RowOptions {
+    var given: MatchingOptions? { nil }
 }
 
 // MARK: The space of a key outside the data commands

@@ -134,18 +134,6 @@ struct PartedDeletion {
 }
 
 extension NodeClient {
-    /// Returns the first page of a range. `query` contains further parameters.
-    func page(of range: KeyRange, _ query: String) async throws(CommandFailure) -> AnswerObject {
-        var query = query
-        func bound(_ name: String, _ key: Key) {
-            query += "&\(name)=" + String(decoding: Base64.encodeForURL(key.bytes), as: UTF8.self)
-        }
-        bound("start_base64", range.start)
-        if let end = range.end { bound("end_base64", end) }
-        let response = try await call("GET", target("scan?\(query)"))
-        return try answer(response.body)
-    }
-
     /// Returns the response, whatever its status.
     func deleteRange(
         _ request: JSONObject, changes: Change

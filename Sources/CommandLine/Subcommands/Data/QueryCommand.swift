@@ -1,11 +1,8 @@
 /// `martlet kv query`: typed rows or groups of JSON values, as a table.
-///
-/// It reads pages and not the stream, because a stream cannot say which key made it fail.
 internal import ArgumentParser
 internal import Base
 internal import CommandSupport
 internal import HTTPCore
-internal import JSONBytes
 internal import MartletClient
 internal import QueryEngine
 internal import QuerySyntax
@@ -34,32 +31,13 @@ struct QueryCommand: AsyncParsableCommand {
 
     @OptionGroup var range: KeyRangeOptions
 
-    @Option(
-        name: .shortAndLong,
-        help: ArgumentHelp(
-            "The members and their types, as in id:int64,city:text.", valueName: "list"))
-    var columns: [String] = []
+    @OptionGroup var filter: FilterOptions
 
     @Option(
         help: ArgumentHelp(
             "Print only these columns; _value is the whole object. [all of --columns]",
             valueName: "list"))
     var select: String?
-
-    @Option(
-        name: .customLong("where"),
-        help: ArgumentHelp(
-            "Only rows for which COLUMN.OP.CONSTANT is true, with eq, ne, lt, le, gt, ge, prefix, "
-                + "contains, in (with commas), is_null or not_null. It may be repeated. "
-                + "COLUMN:TYPE declares the column too.",
-            valueName: "condition"))
-    var conditions: [String] = []
-
-    @Option(
-        help: ArgumentHelp(
-            "Only rows for which at least one of these conditions is true. Repeat it for each.",
-            valueName: "condition"))
-    var whereAny: [String] = []
 
     @Option(
         help: ArgumentHelp(
@@ -75,8 +53,6 @@ struct QueryCommand: AsyncParsableCommand {
             "Print count, count.COLUMN, sum.COLUMN, avg.COLUMN, min.COLUMN or max.COLUMN.",
             valueName: "list"))
     var aggregates: [String] = []
-
-    @Flag(help: "Read a value of another type as NULL, instead of failing.") var invalidNull = false
 
     @Option(help: ArgumentHelp("Print at most this many rows. [all]", valueName: "n"))
     var limit: Int?
@@ -114,23 +90,12 @@ struct QueryCommand: AsyncParsableCommand {
     }
 
     private func query() throws -> Query {
-        var text = QueryText()
-        text.isInvalidNull = invalidNull
-        text.index = index
-        text.selection = select.map { QueryText.names(in: Bytes($0.utf8)) }
-        text.groupColumns = QueryText.names(in: Bytes((groupBy ?? "").utf8))
-        for list in aggregates { text.add(aggregates: Bytes(list.utf8)) }
-        do throws(QueryMistake) {
-            for list in columns { try text.add(columns: Bytes(list.utf8)) }
-            for condition in conditions { try text.add(condition: Bytes(condition.utf8)) }
-            for condition in whereAny { try text.add(alternative: Bytes(condition.utf8)) }
-            try text.declareColumns(of: \.conditions)
-            try text.declareColumns(of: \.alternatives)
+        try filter.query { text in
+            text.index = index
+            text.selection = select.map { QueryText.names(in: Bytes($0.utf8)) }
+            text.groupColumns = QueryText.names(in: Bytes((groupBy ?? "").utf8))
+            for list in aggregates { text.add(aggregates: Bytes(list.utf8)) }
             for list in orderBy { text.add(order: Bytes(list.utf8)) }
-            return try Query(text)
-        } catch {
-            let option = error.part.rawValue.replacing("_", with: "-")
-            throw ValidationError("--\(option): \(error.detail)")
         }
     }
 
@@ -150,14 +115,14 @@ struct QueryCommand: AsyncParsableCommand {
             }
             isFirst = false
         }
-        warn(ofMissing: missing, at: server)
+        reader(at: server).warn(ofMissing: missing)
     }
 
     private func printChanges(from server: NodeClient) async throws {
         try await QueryFollower(of: try range.parameters(form), at: server).run { isFirst in
             var bodies: [Bytes] = []
             let run = try await readPages(from: server) { body, _ in bodies.append(body) }
-            if isFirst { warn(ofMissing: run.missing, at: server) }
+            if isFirst { reader(at: server).warn(ofMissing: run.missing) }
             return (run.text, bodies)
         }
     }
@@ -166,104 +131,15 @@ struct QueryCommand: AsyncParsableCommand {
     private func readPages(
         from server: NodeClient, _ take: (Bytes, RowsAnswer) throws -> Void
     ) async throws -> (text: QueryText, missing: [Bytes]) {
+        let reader = reader(at: server)
         let (given, version) = (try query().text, try await moment.version(at: server))
-        let text = try await resolvingSpaces(in: given, at: version, from: server)
-        var rest = limit
-        var cursor: Bytes?
-        var missing: [Bytes]?
-        repeat {
-            let (body, page) = try await read(
-                text, at: version, rest: rest, cursor: cursor, from: server)
-            try take(body, page)
-            rest = rest.map { $0 - page.rows.count }
-            cursor = page.nextCursor
-            if let names = page.missingColumns {
-                missing = missing?.filter(Set(names).contains) ?? names
-            }
-        } while cursor != nil && rest ?? 1 > 0
-        return (text, missing ?? [])
+        let text = try await reader.resolvingSpaces(in: given, at: version)
+        return (text, try await reader.readPages(of: text, at: version, limit: limit, take))
     }
 
-    private func warn(ofMissing missing: [Bytes], at server: NodeClient) {
-        guard !missing.isEmpty else { return }
-        let names = missing.map { "\"\(TextTable.printable($0))\"" }.joined(separator: " or ")
-        report(
-            Diagnosis(
-                .warning, "column_missing", "no value that was read has \(names)",
-                advice: server.command(listingWords, because: "lists the members")), format: .text)
-    }
-
-    /// A POST reads exact names, but a space beside a comma usually belongs to the list. The first
-    /// page tells whether the members have it.
-    private func resolvingSpaces(
-        in text: QueryText, at version: String?, from server: NodeClient
-    ) async throws -> QueryText {
-        guard let probe = text.spaceProbe else { return text }
-        let answer = try await read(
-            probe, at: version, rest: Limits.entriesPerPageDefault, cursor: nil, from: server)
-        guard let missing = answer.page.missingColumns else { return text }
-        return text.resolvingSpaces(missingInProbe: Set(missing))
-    }
-
-    private func read(
-        _ text: QueryText, at version: String?, rest: Int?, cursor: Bytes?, from server: NodeClient
-    ) async throws -> (body: Bytes, page: RowsAnswer) {
-        let request = try text.body(at: version, rest: rest, cursor: cursor) {
-            try writeBounds(to: &$0)
-        }
-        let body = try await server.call(
-            "POST", server.target("query"),
-            headers: [ClientHeader("content-type", "application/json")], body: request,
-            json: output.isJSON && !follow
-        ).body
-        guard let page = RowsAnswer(body) else {
-            throw CommandFailure(
-                Diagnosis(
-                    .error, "answer_unreadable", "\(server.origin) sent no page of rows",
-                    advice: "curl -v \(server.origin)/"), .fault)
-        }
-        return (body, page)
-    }
-
-    private var listingWords: String {
-        let bounds = [
-            ("prefix", range.prefix ?? range.prefixOption), ("start", range.start),
-            ("end", range.end),
-        ]
-        var words = form.base64 ? "kv columns --base64" : "kv columns"
-        for case (let name, let text?) in bounds where !text.isEmpty {
-            words += " --\(name)=\(shellQuoted(text))"
-        }
-        return words
-    }
-
-    private func writeBounds(to json: inout JSONWriter) throws(CommandFailure) {
-        let bounds: [(name: StaticString, twin: StaticString, text: String?)] = [
-            ("prefix", "prefix_base64", range.prefix ?? range.prefixOption),
-            ("start", "start_base64", range.start), ("end", "end_base64", range.end),
-        ]
-        for bound in bounds {
-            guard let text = bound.text, !text.isEmpty else { continue }
-            json.twin(bound.name, bound.twin, try form.bytes(text, "the \(bound.name)"))
-        }
-    }
-}
-
-extension QueryText {
-    /// Accepts `done:bool.eq.false`, so that a query can repeat the condition of `index create`.
-    fileprivate mutating func declareColumns(
-        of list: WritableKeyPath<QueryText, [Condition]>
-    ) throws(QueryMistake) {
-        for (place, condition) in self[keyPath: list].enumerated() {
-            let typed = condition.column
-            guard let colon = typed.lastIndex(of: UInt8(ascii: ":")),
-                !columns.contains(where: { $0.name == typed })
-            else { continue }
-            let (name, type) = (Bytes(typed[..<colon]), typed[(colon + 1)...])
-            if !columns.contains(where: { $0.name == name && $0.type.utf8.elementsEqual(type) }) {
-                try add(columns: typed)
-            }
-            self[keyPath: list][place].column = name
-        }
+    private func reader(at server: NodeClient) -> QueryReader {
+        QueryReader(
+            server: server, prefix: range.prefix ?? range.prefixOption, start: range.start,
+            end: range.end, form: form, json: output.isJSON && !follow)
     }
 }
