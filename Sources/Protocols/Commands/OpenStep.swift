@@ -159,7 +159,8 @@ package struct OpenReport: Hashable, Sendable {
     /// How a commit has ended, or why a patch has failed.
     package init(_ outcome: TransactionOutcome) {
         switch outcome.failure {
-        case .notPatched, .keyMissing, .notUnique, .notIndexable, .entriesTooLarge:
+        case .notPatched, .keyMissing, .notUnique, .notIndexable, .entriesTooLarge, .notMatchable,
+            .tooManyRows:
             (status, outcomes) = (.refused, [.transaction(outcome)])
             return
         case nil, .notIncremented, .keyTaken, .cancelled, .nameReused, .forgotten: break

@@ -53,10 +53,10 @@ package struct BatchCoordinator: Sendable {
             sent = 0..<1
             return commands
         }
-        if commands[start].isRangeDelete {
+        if commands[start].writesRange {
             sent = start..<endOfDisjointRanges(from: start)
         } else if commands[start].isWrite {
-            let writes = commands[start...].prefix { $0.isWrite && !$0.isRangeDelete }
+            let writes = commands[start...].prefix { $0.isWrite && !$0.writesRange }
             let isCostly = writes.contains(where: \.needsCurrentValue)
             sent = writes.prefix(isCostly ? Limits.costlyWritesPerRun : .max).indices
         } else if answerBytes > Limits.batchAnswerBytes {
@@ -87,7 +87,7 @@ package struct BatchCoordinator: Sendable {
             else { break }
             ranges.append(range)
         }
-        // A range delete of versioned keys is a run by itself.
+        // A write of a range of versioned keys is a run by itself.
         return start + max(ranges.count, 1)
     }
 
@@ -221,11 +221,12 @@ extension Command {
         if case .raw(.scan) = self { 4 } else { 1 }
     }
 
-    fileprivate var isRangeDelete: Bool {
+    fileprivate var writesRange: Bool {
         if case .raw(.deleteRange(_, dryRun: false)) = self { return true }
-        guard case .transaction(let transaction) = self,
-            case .deleteRange(_, dryRun: false)? = transaction.then.first
-        else { return false }
-        return true
+        guard case .transaction(let transaction) = self else { return false }
+        switch transaction.then.first {
+        case .deleteRange(_, dryRun: false)?, .changeRows?: return true
+        default: return false
+        }
     }
 }

@@ -108,7 +108,7 @@ struct CrossRegionVersionRead: Sendable {
             part.then = items.map { probes[$0.index].restricted(to: $0.range) }
             if !isCheck { part.asOf = .latest }
         case .comparing where !items.isEmpty:
-            part.comparisons = items.map { current.comparisons[$0.index] }
+            part.comparisons = items.map { current.comparisons[$0.index].restricted(to: $0.range) }
         case .reading(let operations) where !items.isEmpty:
             part.then = items.map { operations[$0.index].restricted(to: $0.range) }
         case .askingForVersion, .probing, .comparing, .reading: return nil
@@ -276,7 +276,7 @@ struct CrossRegionVersionRead: Sendable {
             return
         }
         (mismatch, failure, results, resultBytes) = (nil, nil, [], 0)
-        begin(.comparing, current.comparisons.map { KeyRange(only: $0.key) })
+        begin(.comparing, current.comparisons.map(\.extent))
     }
 
     private mutating func begin(_ next: Phase, _ ranges: [KeyRange]) {

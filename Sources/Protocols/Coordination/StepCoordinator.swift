@@ -313,7 +313,8 @@ package struct StepCoordinator: Sendable {
             return keys.map { .count(KeyRange(only: $0)) }
         case (.scan, _), (.count, _): return [operation]
         case (.deleteRange, _), (.increment, _), (.touch, _), (.undo, _), (.configure, _),
-            (.expire, _), (.inspect, _), (.query, _), (.insert, _), (.putExpiring, _):
+            (.expire, _), (.inspect, _), (.query, _), (.insert, _), (.putExpiring, _),
+            (.changeRows, _):
             failure = OpenReport(.storageFailed("a step has an operation of another kind"))
         }
         return nil

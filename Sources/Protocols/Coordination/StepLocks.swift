@@ -110,7 +110,7 @@ extension OpenCall {
             case .anyVersion(let versions), .noVersion(let versions):
                 room -= versions.count * MemoryLayout<Timestamp>.size
             case .value(let value), .otherValue(let value): room -= value.count
-            case .member: return false
+            case .member, .noRow: return false
             }
         }
         guard room >= 0 else { return false }

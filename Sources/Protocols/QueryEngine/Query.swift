@@ -105,7 +105,7 @@ package struct Query: Hashable, Sendable {
     var groupColumns: [Int] { compiled.checked.groupColumns }
     var aggregates: [Aggregate] { compiled.checked.aggregates }
     var layout: RowReader.Layout { compiled.layout }
-    var byteCount: Int { compiled.byteCount + (scope.after?.count ?? 0) }
+    package var byteCount: Int { compiled.byteCount + (scope.after?.count ?? 0) }
     var restrictsKeys: Bool { compiled.restrictsKeys }
 
     /// The name in `index`, which may be `QueryText.noIndex`.

@@ -97,6 +97,8 @@ package struct QueryEvaluation {
                 if isBestFirst { return best?.enteredCount != rowLimit }
             } else if groups != nil {
                 try groups?.add(row)
+            } else if writer.listsKeys {
+                writer.append(key: key)
             } else {
                 for index in selection.indices {
                     writer.append(try row.cell(selection[index]), at: index)

@@ -11,6 +11,8 @@ package enum RowFormat: UInt64, Hashable, Sendable {
     case lines
     /// One record batch of Arrow IPC, or nothing if there are no rows.
     case arrow
+    /// Only the keys, each after its length. It never leaves its store.
+    case keys
 }
 
 package struct RowPage: Hashable, Sendable {
@@ -20,6 +22,17 @@ package struct RowPage: Hashable, Sendable {
     package init(rowCount: Int = 0, bytes: Bytes = []) {
         self.rowCount = rowCount
         self.bytes = bytes
+    }
+
+    /// The rows of `RowFormat.keys`.
+    package var keys: [Key] {
+        var cursor = ByteCursor(bytes)
+        do throws(DecodeError) {
+            return try (0..<rowCount).map { _ throws(DecodeError) in Key(try cursor.readPrefixed())
+            }
+        } catch {
+            fatalError("a page of keys has what its writer has appended: \(error)")
+        }
     }
 }
 
@@ -88,6 +101,14 @@ struct RowWriter {
         rowCount += 1
         json += object
         if format == .lines { json.append(UInt8(ascii: "\n")) }
+    }
+
+    var listsKeys: Bool { format == .keys }
+
+    mutating func append(key: UnsafeRawBufferPointer) {
+        json.appendVarint(UInt64(key.count))
+        json.append(contentsOf: key)
+        rowCount += 1
     }
 
     mutating func endRow() {

@@ -16,7 +16,8 @@ package struct DeletedRun: Hashable, Sendable {
     /// Both lie between two groups.
     package var start: Key
     package var end: Key
-    /// Reads at this version and at later ones find nothing in the run.
+    /// Reads at this version and at later ones find nothing in the run. A transaction that finds
+    /// replaced entries has no version yet, and reports the highest. The next query lowers that.
     package var version: UInt64
 
     package init(start: Key, end: Key, version: UInt64) {
@@ -147,7 +148,8 @@ package struct DeletedRuns: Sendable {
     }
 
     package mutating func report(_ floor: RowFloor, of stored: KeyRange) {
-        floors.set(floor, of: stored)
+        // No deletion could ever outdate a floor of the highest version.
+        if floor.version < .max { floors.set(floor, of: stored) }
     }
 
     // MARK: Scans
@@ -203,7 +205,7 @@ package struct DeletedRuns: Sendable {
         var border = run.start
         for var piece in known.compactMap({ $0.part(from: run.start, to: run.end) }) {
             if let gap = unknown.part(from: border, to: piece.run.start) { inside.append(gap) }
-            if !piece.isConfirmed, piece.since <= view {
+            if !piece.isConfirmed || piece.run.version == .max, piece.since <= view {
                 (piece.isConfirmed, piece.since, piece.run.version) = (true, settled, run.version)
             }
             piece.usedAt = useCount
@@ -228,8 +230,12 @@ package struct DeletedRuns: Sendable {
         while pieces.count > Limits.piecesPerDeletedRun {
             let pairs = pieces.indices.dropLast().lazy
                 .filter { [pieces] in pieces[$0].isConfirmed && pieces[$0 + 1].isConfirmed }
-                .map { [pieces] in (max(pieces[$0].run.version, pieces[$0 + 1].run.version), $0) }
-            guard let (version, index) = pairs.min(by: <) else { return }
+                .map { [pieces] index in
+                    let (one, next) = (pieces[index].run.version, pieces[index + 1].run.version)
+                    // Otherwise the runs of transactions would take the older ones from queries.
+                    return (max(one, next), min(one, next) == .max ? 0 : 1, index)
+                }
+            guard let (version, _, index) = pairs.min(by: <) else { return }
             let next = pieces.remove(at: index + 1)
             (pieces[index].run.end, pieces[index].run.version) = (next.run.end, version)
             pieces[index].since = max(pieces[index].since, next.since)

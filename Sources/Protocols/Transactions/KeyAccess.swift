@@ -51,7 +51,7 @@ extension Transaction {
         if let readSet, !readSet.ranges.isEmpty || !readSet.keys.allSatisfy(isExclusive) {
             return true
         }
-        return comparisons.contains { !isExclusive($0.key) }
+        return comparisons.contains { $0.rows != nil || !isExclusive($0.key) }
             || then.contains { !$0.isWrite && !isExclusive($0.key) }
             || otherwise.contains { !$0.isWrite && !isExclusive($0.key) }
             || hold?.keys.contains { $0.mode < .update } == true

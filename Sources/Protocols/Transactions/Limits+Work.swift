@@ -72,6 +72,7 @@ package struct RuleLimits: Hashable, Sendable {
     package var bytesPerPage = Limits.bytesPerPage
     package var answerBytes = Limits.batchAnswerBytes
     package var versionsPerQueryStep = Limits.versionsPerQueryStep
+    package var rowsPerConditions = Limits.rowsPerConditions
     package var keptIntentBytes = Limits.keptIntentBytes
     package var keysPerUndo = Limits.keysPerUndo
     package var keysForGapSearch = Limits.keysForGapSearch

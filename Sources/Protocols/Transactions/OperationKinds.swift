@@ -10,6 +10,7 @@ struct OperationKinds: OptionSet, Sendable {
     static var newKey: Self { Self(rawValue: 16) }
     static var json: Self { Self(rawValue: 32) }
     static var upgrade: Self { Self(rawValue: 64) }
+    static var search: Self { Self(rawValue: 128) }
 
     let rawValue: UInt8
 }
@@ -24,6 +25,7 @@ extension OperationTraits {
         if case .newKey = target { kinds.formUnion(.newKey) }
         if needs.contains(.json) { kinds.formUnion(.json) }
         if needs.contains(.upgrade) { kinds.formUnion(.upgrade) }
+        if needs.contains(.search) { kinds.formUnion(.search) }
         return kinds
     }
 }
@@ -57,7 +59,7 @@ extension Transaction {
         return summary?.first ?? then[0].traits.label
     }
 
-    /// Whether it is an undo, a query, an expiry, an inspection or a change of the settings.
+    /// Whether its operation has a transaction of its own, like an undo or a query.
     package var hasLoneOperation: Bool { has(.lone) }
 
     /// Whether the gateway chooses one of its keys.
@@ -65,9 +67,14 @@ extension Transaction {
 
     package var scansJSON: Bool {
         has(.json)
-            || comparisons.contains { if case .member = $0.expectation { true } else { false } }
+            || comparisons.contains {
+                switch $0.expectation {
+                case .member, .noRow: true
+                default: false
+                }
+            }
     }
 
     /// See `OperationTraits.Needs.upgrade`.
-    package var needsUpgrade: Bool { has(.upgrade) }
+    package var needsUpgrade: Bool { has(.upgrade) || comparesRanges }
 }

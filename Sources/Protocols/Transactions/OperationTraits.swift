@@ -45,6 +45,8 @@ package struct OperationTraits: Sendable {
         package static var json: Self { Self(rawValue: 1) }
         /// It is new in `ProgramLevel.current`, and waits until the cluster is upgraded.
         package static var upgrade: Self { Self(rawValue: 2) }
+        /// It finds its keys with a query.
+        package static var search: Self { Self(rawValue: 4) }
 
         package let rawValue: UInt8
 
@@ -100,6 +102,13 @@ extension Transaction.Operation {
             .init(
                 .put, .newKey(insert.key, prefix: insert.prefix), .stores, .oneRequest,
                 bytes: insert.value.count)
+        case .changeRows(let change):
+            .init(
+                .transaction,
+                change.limit == nil
+                    ? .range(change.rows.range) : .firstRegion(of: change.rows.range),
+                change.patch == nil ? .frees : .stores, change.limit == nil ? .oneRequest : .alone,
+                bytes: change.patch?.text.count ?? 0, needs: .json.union(.upgrade).union(.search))
         case .putExpiring(let key, let value, _):
             .init(.put, .key(key), .stores, .oneRequest, reads: false, bytes: value.count)
         case .unlock(let key): .init(.transaction, .key(key), .nothing, .openStep)
@@ -149,6 +158,9 @@ extension Transaction.Operation {
         case .undo(var undo):
             undo.range = piece
             return .undo(undo)
+        case .changeRows(var change):
+            change.rows.range = piece
+            return .changeRows(change)
         case .inspect(var inspection):
             if inspection.key == nil { inspection.range = piece }
             return .inspect(inspection)

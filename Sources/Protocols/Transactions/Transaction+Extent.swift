@@ -23,7 +23,9 @@ extension Transaction {
             // The alias is at the least key, and has to be the same for each repetition.
             forEachInsert { visitKey($0.prefix) }
         }
-        for comparison in comparisons { visitKey(comparison.key) }
+        for comparison in comparisons {
+            if let rows = comparison.rows { visit(rows.range) } else { visitKey(comparison.key) }
+        }
         for operation in then { visit(operation) }
         for operation in otherwise { visit(operation) }
         if let hold { for lock in hold.keys { visitKey(lock.key) } }
@@ -67,7 +69,7 @@ extension Prewrite {
         var hull = work.hull
         hull.add(id.anchor)
         // A lock cannot end at the border of its region, as an undo in one phase does.
-        if work.isUndo { hull.ofRanges = work.footprint.ranges.first }
+        if work.rangeBeyondRegion != nil { hull.ofRanges = work.footprint.ranges.first }
         return hull
     }
 }

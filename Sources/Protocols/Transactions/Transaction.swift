@@ -23,6 +23,8 @@ package struct Transaction: Hashable, Sendable {
             case number(Order, Int64)
             /// A JSON value with a member that passes the test.
             indirect case member(MemberTest)
+            /// No row of a range matches. The key of the comparison is the start of that range.
+            indirect case noRow(MatchingRows)
         }
 
         /// Frozen: the raw values are kinds of comparisons between stores (`peers.proto`).
@@ -89,6 +91,7 @@ package struct Transaction: Hashable, Sendable {
         case touch(Key, timeToLive: UInt64?)
         indirect case patch(PatchWrite)
         indirect case insert(Insert)
+        indirect case changeRows(MatchingWrite)
         /// Commits what an open transaction has patched, with the expiry of the value before.
         case putExpiring(Key, Bytes, at: WallTime)
         indirect case undo(Undo)
@@ -193,7 +196,7 @@ package struct Transaction: Hashable, Sendable {
     /// Whether it can be decided at any timestamp, from nothing but the newest values of its keys.
     package var suitsGroup: Bool {
         if case .configure? = then.first { return false }
-        return !has(.lone) && readSet == nil && !isQuestion
+        return !has(.lone) && !has(.search) && !comparesRanges && readSet == nil && !isQuestion
             && (hold == nil || hold?.purpose == .wait)
     }
 
@@ -215,6 +218,14 @@ package struct Transaction: Hashable, Sendable {
             if case .undo = operation { true } else { false }
         }
         return has(.lone) && (then.contains(where: isUndo) || otherwise.contains(where: isUndo))
+    }
+
+    /// The range of an operation that ends at the end of its first region; nil for any other.
+    package var rangeBeyondRegion: KeyRange? {
+        guard has(.lone), case .firstRegion(let range)? = then.first?.traits.target else {
+            return nil
+        }
+        return range
     }
 
     /// The undo that loads a block of a backup.
@@ -240,7 +251,9 @@ package struct Transaction: Hashable, Sendable {
         func isGet(_ operation: Operation) -> Bool {
             if case .get = operation { true } else { false }
         }
-        guard then.allSatisfy(isGet), otherwise.allSatisfy(isGet) else { return nil }
+        guard then.allSatisfy(isGet), otherwise.allSatisfy(isGet), !comparesRanges else {
+            return nil
+        }
         return comparisons.count + then.count + otherwise.count
     }
 
@@ -267,7 +280,13 @@ package struct Transaction: Hashable, Sendable {
     package var footprint: Footprint {
         var footprint = Footprint()
         footprint.keys.reserveCapacity(comparisons.count + then.count + otherwise.count)
-        for comparison in comparisons { footprint.keys.append(comparison.key) }
+        for comparison in comparisons {
+            if let rows = comparison.rows {
+                footprint.ranges.append(rows.range)
+            } else {
+                footprint.keys.append(comparison.key)
+            }
+        }
         for operation in otherwise.isEmpty ? then : then + otherwise {
             switch operation.traits.target {
             case .key(let key), .newKey(let key, _): footprint.keys.append(key)

@@ -127,6 +127,7 @@ package enum OperationResult: Hashable, Sendable {
     case touched(PendingWrites.Expiry)
     indirect case patched(PatchResult)
     case inserted(Key)
+    indirect case rowsChanged(ChangedRows)
     indirect case undone(UndoResult)
     case settings(SettingsReport)
     case expired
@@ -140,6 +141,7 @@ package enum OperationResult: Hashable, Sendable {
         case .page(let page): page.byteCount
         case .patched(let result): (result.value?.count ?? 0) + (result.previous?.value.count ?? 0)
         case .inserted(let key): key.bytes.count
+        case .rowsChanged(let rows): rows.page.byteCount
         case .queried(let result): result.byteCount
         case .written(let previous), .deleted(let previous): previous?.value.count ?? 0
         case .undone(let result): result.changes.reduce(0) { $0 + $1.key.bytes.count }
@@ -177,6 +179,9 @@ package enum OperationResult: Hashable, Sendable {
         case .page(var page):
             page.settleOwn(at: version)
             self = .page(page)
+        case .rowsChanged(var rows):
+            rows.page.settleOwn(at: version)
+            self = .rowsChanged(rows)
         case .missing, .counted, .rangeDeleted, .incremented, .touched, .undone, .settings,
             .expired, .inspected, .queried, .unlocked, .inserted:
             break
@@ -222,6 +227,10 @@ package struct TransactionOutcome: Hashable, Sendable {
         indirect case notIndexable(index: String, key: Key)
         /// The index entries of one part exceed `Limits.indexEntryBytesPerPart`.
         case entriesTooLarge
+        /// A condition has met a value of another type. The fact is a `QueryFailure.fact`.
+        indirect case notMatchable(Key, fact: String)
+        /// The conditions examine or change more rows of one region than a transaction may.
+        case tooManyRows
     }
 
     /// Everything that the transaction read is still valid at this version, and what it wrote has

@@ -5,6 +5,8 @@ import JSONPatches
 import Node
 import Peers
 import ProcessSupport
+import QueryEngine
+import QuerySyntax
 import Testing
 import Transactions
 
@@ -108,6 +110,7 @@ import Transactions
         .notPatched(PatchFailure(.testFailed, step: 0), key: key), .keyMissing(key), .keyTaken,
         .notPatched(PatchFailure(.commitTooLarge), key: nil), .entriesTooLarge,
         .notUnique(index: "mail", key: key), .notIndexable(index: "mail", key: key),
+        .notMatchable(key, fact: "has 7 in name"), .tooManyRows,
     ]
 
     @Test(arguments: failures) func eachFailureComesBack(_ failure: TransactionOutcome.Failure)
@@ -135,8 +138,6 @@ import Transactions
             otherwise: [.insert(Insert(prefix: key, [1], timeToLive: 4))])
         var timestamps: Range<UInt64> = 7..<8
         transaction.drawKeys(from: &timestamps)
-        let request = RegionRequest(
-            number: 1, deadline: Samples.now, commands: [.transaction(transaction)])
 
         var full = PatchResult(valueBytes: 1, expiry: .at(time))
         (full.value, full.previous) = ([1], VersionedValue(value: [2], version: Self.versions[0]))
@@ -144,9 +145,36 @@ import Transactions
         var outcome = TransactionOutcome(
             version: .newest, results: [.patched(full), .patched(plain), .inserted(key)])
         outcome.failure = .notPatched(PatchFailure(.testFailed, step: 0), key: key)
+        try passThroughSchema(transaction, outcome)
+    }
+
+    @Test func rangesWithConditionsComeBack() throws {
+        var text = QueryText()
+        try text.add(columns: Bytes("n:int64".utf8))
+        try text.add(condition: Bytes("n.gt.3".utf8))
+        var rows = MatchingRows(in: KeyRange(prefix: Self.key), matching: try Query(text))
+        rows.range.start = Self.key.successor
+        var limited = MatchingWrite(rows, patch: try Patch(.merge, Bytes("{}".utf8)), limit: 7)
+        limited.entryBytes = 100
+        var page = VersionedPage()
+        page.rest = rows.range
+        let changed = ChangedRows(count: 7, valueBytes: 14, page: page)
+        let outcome = TransactionOutcome(version: .newest, results: [.rowsChanged(changed)])
+        let whole = Transaction(
+            comparisons: [
+                .init(absenceOf: rows), .init(absenceOf: .init(in: .all, matching: nil)),
+            ],
+            then: [.changeRows(MatchingWrite(rows))])
+        try passThroughSchema(whole, outcome)
+        try passThroughSchema(Transaction(then: [.changeRows(limited)]), outcome)
+    }
+
+    private func passThroughSchema(_ transaction: Transaction, _ outcome: TransactionOutcome) throws
+    {
         try eachTransactionComesBack(transaction)
         try eachOutcomeComesBack(outcome)
-
+        let request = RegionRequest(
+            number: 1, deadline: Samples.now, commands: [.transaction(transaction)])
         let reply = RegionReply(number: 1, outcomes: [.transaction(outcome)])
         for body in [PeerEnvelope.Body.request(request), .reply(reply)] {
             let bytes = PeerEnvelope(core: 0, body: body).encoded()

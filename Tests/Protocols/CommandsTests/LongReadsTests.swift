@@ -1,6 +1,10 @@
 // Long reads share a few places, in the order in which they have asked.
+import Base
 import Commands
+import QueryEngine
+import QuerySyntax
 import Testing
+import Transactions
 
 @Suite struct LongReadsTests {
     @Test func ownersTakeTurns() {
@@ -19,5 +23,19 @@ import Testing
         // The place has become free between the stop of the read and its call.
         #expect(reads.wait("d") == "d")
         #expect(reads.begin() == false)
+    }
+
+    /// The steps of queries run on threads with a low priority, but writers wait for a condition.
+    @Test func w9AConditionIsNoStepOfAQuery() throws {
+        var text = QueryText()
+        try text.add(condition: Bytes("_key.ge.a".utf8))
+        let (query, wall) = (try Query(text), WallTime(milliseconds: 0))
+        let step = QueryStep(.evaluate(query, .elements, limit: 1), over: .all)
+        #expect(EngineRead.atVersion(Transaction(then: [.query(step)]), .zero).isQueryStep)
+        for limit in [nil, 1] {
+            let write = MatchingWrite(MatchingRows(in: .all, matching: query), limit: limit)
+            let read = EngineRead.decide(Transaction(then: [.changeRows(write)]), wall)
+            #expect(!read.isQueryStep && !read.isCount)
+        }
     }
 }

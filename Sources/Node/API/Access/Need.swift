@@ -116,7 +116,11 @@ extension RawCommand {
 extension Transaction {
     /// Both branches count, because the client controls which one is taken.
     fileprivate func forEachDemand(_ visit: (Demand) -> Void) {
-        for comparison in comparisons { visit(.key(.read, .versioned, comparison.key)) }
+        for one in comparisons {
+            visit(
+                one.rows.map { .range(.read, .versioned, $0.range) }
+                    ?? .key(.read, .versioned, one.key))
+        }
         // The conflicts of a commit reveal changes of the keys that it writes.
         let blind: KeyActions = readSet == nil ? .write : .both
         for operation in then { visit(operation.demand(ofBlindWrite: blind)) }

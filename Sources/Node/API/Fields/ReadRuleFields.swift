@@ -58,7 +58,8 @@ extension Route {
     /// Parameters that clients often send to the wrong method, or that belong in a header field.
     /// They are refused with an explanation.
     func misplacedParameters(beside allowed: FieldNames) -> FieldNames {
-        if allowed.isSuperset(of: Fields.ruleNames) { return [] }
+        if self == .query { return FieldNames(.transaction) }
+        if kind != .raw || allowed.isSuperset(of: Fields.ruleNames) { return [] }
         return self == .rawValue
             ? Fields.ruleNames.union(FieldNames(.ifEntityTag, .ifAbsent)) : Fields.ruleNames
     }
@@ -72,6 +73,9 @@ extension Fields {
             switch name {
             case .ifEntityTag: "The condition on a value is a header field: If-Match."
             case .ifAbsent: "The condition on a value is a header field: If-None-Match: *."
+            case .transaction:
+                "A query cannot be a step of an open transaction. Lock one key that all writers of "
+                    + "its rows lock, and send it without txn. Or use matching in POST /v1/txn."
             default: "Supported for reads only, because the leader executes all writes."
             }
         throw mistake(.unknownParameter, name, reason)

@@ -57,7 +57,10 @@ extension Problem {
                 "This replica is too far behind: \(reason). Repeat the request, or use "
                     + "another node or replica=leader.")
         case .versionExpired(let oldest):
-            self = .historyDeleted(before: oldest, "Repeat the request without at and cursor.")
+            self = .historyDeleted(
+                before: oldest,
+                "Repeat the request with at=latest. A cursor then continues from its position, at "
+                    + "the newest version.")
         case .versionUnknown(let index):
             self = .mistake(
                 .invalidArgument, at: FieldName.versionMin.text,

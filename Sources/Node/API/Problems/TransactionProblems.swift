@@ -2,6 +2,7 @@
 internal import Base
 internal import Commands
 internal import JSONBytes
+internal import JSONPatches
 internal import QueryEngine
 internal import Transactions
 
@@ -164,11 +165,21 @@ extension Problem {
         case .notPatched where isQuestion, .keyMissing where isQuestion: return nil
         case .notUnique where isQuestion, .notIndexable where isQuestion: return nil
         case .entriesTooLarge where isQuestion: return nil
+        case .notMatchable where isQuestion, .tooManyRows where isQuestion: return nil
         case .notUnique(let index, let key):
             self = .notUnique(key, in: index, isUndo: transaction?.isUndo == true)
         case .notIndexable(let index, let key): self = .notIndexable(key, in: index)
         case .entriesTooLarge: self = .entriesTooLarge
-        case .notPatched(let cause, let key): self.init(cause, key: key)
+        case .tooManyRows: self = .tooManyRows
+        case .notMatchable(let key, let fact):
+            self = .typeMismatch(of: key, fact)
+            detail += " Nothing was written."
+        case .notPatched(let cause, let key):
+            self.init(cause, key: key)
+            guard cause.reason == .commitTooLarge || cause.reason == .tooMuchWork,
+                transaction?.changesManyRows == true, transaction?.limitedWrite == nil
+            else { return }
+            detail += " Or give the write by a condition a limit, and follow next."
         case .keyMissing(let key):
             self.init(
                 .keyNotFound,

@@ -158,16 +158,21 @@ extension Problem {
             + "\(Limits.sortedCursorBytes) bytes. Sort by shorter values, or leave paged out.",
         limit: Limits.sortedCursorBytes)
 
+    /// - Parameter fact: a `QueryFailure.fact`.
+    static func typeMismatch(of key: Key, _ fact: String) -> Problem {
+        let shown = String(decoding: key.bytes.prefix(mismatchKeyBytes), as: UTF8.self)
+        var problem = Problem(
+            .typeMismatch,
+            "The key \"\(shown)\" \(fact), or set invalid to null, which reads such values as NULL."
+        )
+        problem.key = key.bytes
+        return problem
+    }
+
     fileprivate init(_ failure: QueryFailure, of query: Query) {
         let fact = failure.fact(in: query)
         switch failure {
-        case .mismatch(let key, _, _):
-            let shown = String(decoding: key.bytes.prefix(Self.mismatchKeyBytes), as: UTF8.self)
-            self.init(
-                .typeMismatch,
-                "The key \"\(shown)\" \(fact), or set invalid to null, which reads such values as "
-                    + "NULL.")
-            self.key = key.bytes
+        case .mismatch(let key, _, _): self = .typeMismatch(of: key, fact)
         case .tooManyGroups:
             self.init(
                 .tooManyGroups,

@@ -36,7 +36,7 @@ extension Router {
                 over: cursor.rest
             )
             return Self.request(
-                step, at: cursor.version.map { .version($0) } ?? .latest, .query(cursor))
+                step, at: try fields.asOf(continuing: cursor.version), .query(cursor))
         }
     }
 
@@ -101,18 +101,25 @@ extension Fields {
         }
         do throws(Problem) {
             return try JSONValue.read(document) { (top) throws(Problem) in
-                var fields = Fields(.body)
-                try fields.read(
-                    top, at: .body, allowed: FieldNames(.columns, .conditions, .whereAny))
-                var text = try fields.queryTextOfBody()
-                text.selection = []
-                return try fields.checked(text)
+                try Self.conditions(in: top)
             }
         } catch {
             throw mistake(
                 .invalidArgument, .matching,
                 "Must be the columns, where and where_any of a query, in JSON. \(error.detail)")
         }
+    }
+
+    /// Reads an object with the columns and conditions of a query, which then selects nothing.
+    static func conditions(
+        in object: JSONValue, with others: FieldNames = []
+    ) throws(Problem) -> Query {
+        var fields = Fields(.body)
+        try fields.read(
+            object, at: .body, allowed: FieldNames(.columns, .conditions, .whereAny).union(others))
+        var text = try fields.queryTextOfBody()
+        text.selection = []
+        return try fields.checked(text)
     }
 
     fileprivate func checked(_ text: QueryText) throws(Problem) -> Query {
@@ -281,13 +288,6 @@ extension Fields {
         } else {
             cursor = try unsortedCursor(hasPages: !query.isGrouped && !query.isSorted)
         }
-        let at = try timestamp(.at)
-        if let at, let pinned = cursor.version, at != pinned {
-            throw mistake(
-                .cursorMismatch, .at,
-                "Differs from the query that the cursor continues. Leave it out.")
-        }
-        cursor.version = at ?? cursor.version
         return (cursor, sorted?.after)
     }
 

@@ -142,7 +142,7 @@ extension Fields {
 
     /// Refuses null for one of two bounds. A client that lost the bound sends null, and as an
     /// omitted bound it would extend the deletion to the first or the last key.
-    private func refuseLostBound() throws(Problem) {
+    func refuseLostBound() throws(Problem) {
         let start = FieldNames(.start, .startBase64)
         let end = FieldNames(.end, .endBase64)
         for (given, other) in [(start, end), (end, start)]

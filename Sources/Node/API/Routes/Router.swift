@@ -97,7 +97,7 @@ package struct Router: Sendable {
         _ query: ArraySlice<UInt8>?, allowed: FieldNames, on route: Route
     ) throws(Problem) -> Fields {
         guard let query, route.kind != .page else { return Fields(.query) }
-        let misplaced = route.kind == .raw ? route.misplacedParameters(beside: allowed) : []
+        let misplaced = route.misplacedParameters(beside: allowed)
         let fields = try Fields(
             query: query, allowed: allowed.union(misplaced), unnamed: misplaced,
             repeatable: repeatable)

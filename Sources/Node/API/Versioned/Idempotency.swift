@@ -107,6 +107,7 @@ extension CommandRequest {
         transaction.identity = TransactionIdentity(
             anchor: transaction.anchor, name: name,
             fingerprint: request.fingerprint(as: transaction))
+        transaction.fitEntriesIntoRecord()
         commands[0] = .transaction(transaction)
     }
 

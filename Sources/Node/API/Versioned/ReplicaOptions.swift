@@ -51,7 +51,9 @@ extension CommandRequest {
     /// the replicas.
     mutating func keepScanOnReplicas(_ fields: Fields) {
         guard var cursor else { return }
-        if cursor.isOfReplicas, !fields.names.contains(.replica) { rule = .atVersion }
+        if cursor.isOfReplicas, !fields.names.contains(.replica), transaction?.asOf != .latest {
+            rule = .atVersion
+        }
         cursor.isOfReplicas = ruleOfReplicas != nil
         switch answer.lane {
         case .versioned(.page): answer.lane = .versioned(.page(cursor))

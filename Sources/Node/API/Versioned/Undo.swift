@@ -75,8 +75,7 @@ extension VersionedWriter {
         guard let rest = result.rest else { return }
         json.name("next")
         json.beginObject()
-        json.twin("start", "start_base64", rest.start.bytes)
-        if let end = rest.end { json.twin("end", "end_base64", end.bytes) }
+        json.write(bounds: rest)
         json.member("version", String(result.target.rawValue))
         json.member("until", String((undo.until ?? version).rawValue))
         if undo.dryRun { json.member("dry_run", true) }

@@ -49,7 +49,7 @@ enum VersionedOperation: String, CaseIterable {
     /// With the conditions that an operation may have outside of a transaction.
     var namesAlone: FieldNames { names.union(conditionNames) }
 
-    static let allNames: FieldNames = allCases.reduce(FieldNames(.operation)) {
+    static let allNames: FieldNames = allCases.reduce(FieldNames(.operation, .matching)) {
         $0.union($1.namesAlone)
     }
 
@@ -91,6 +91,14 @@ enum VersionedOperation: String, CaseIterable {
                 .unknownField, .cursor,
                 "A cursor continues its own snapshot, and an operation reads the newest state. "
                     + "Send it to GET /v1/scan?cursor=, or begin this scan at a key with start.")
+        }
+        if !fields.names.isDisjoint(with: Fields.rowNames),
+            operation == .delete || operation == .merge || operation == .patch
+        {
+            guard !isOpen else { throw fields.misplacedRows }
+            let kind: Patch.Kind? =
+                operation == .delete ? nil : operation == .merge ? .merge : .steps
+            return (operation, try fields.matchingWrite(kind))
         }
         let isConditional = !fields.names.isDisjoint(with: operation.conditionNames)
         guard !inTransaction || !isConditional else {
@@ -216,6 +224,7 @@ extension Fields {
             throw mistake(
                 .invalidArgument, .returnPrevious,
                 "A commit returns its version only. Read the value before, with at.")
+        case .changeRows: throw misplacedRows
         case .get, .scan, .count, .deleteRange, .increment, .touch, .undo, .configure,
             .expire, .inspect, .query, .unlock, .patch, .insert, .putExpiring:
             throw mistake(
@@ -261,7 +270,8 @@ extension Fields {
 
     static let comparisonNames = FieldNames(
         .key, .keyBase64, .exists, .version, .value, .valueBase64, .notEqual, .notEqualBase64,
-        .less, .atMost, .greater, .atLeast, .path, .operation, .valueJSON)
+        .less, .atMost, .greater, .atLeast, .path, .operation, .valueJSON
+    ).union(rowNames)
 }
 
 extension Transaction.Comparison.Expectation {

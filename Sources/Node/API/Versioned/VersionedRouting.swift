@@ -138,14 +138,9 @@ extension Router {
 
     func scan(_ request: Request, _ fields: Fields) throws(Problem) -> CommandRequest {
         let (scan, cursor) = try fields.scan(ofVersions: true)
-        let at = try fields.timestamp(.at)
-        if let at, let pinned = cursor.version, at != pinned {
-            throw fields.mistake(
-                .cursorMismatch, .at,
-                "Differs from the scan that the cursor continues; the cursor alone is enough.")
-        }
-        let asOf = (at ?? cursor.version).map { Transaction.AsOf.version($0) } ?? .latest
-        let use: VersionUse.Kind = at == nil && cursor.version != nil ? .page : .named
+        let asOf = try fields.asOf(continuing: cursor.version)
+        let use: VersionUse.Kind =
+            !fields.names.contains(.at) && cursor.version != nil ? .page : .named
         if try fields.flag(.stream) == true {
             guard !fields.names.contains(.limit) else {
                 throw fields.mistake(
@@ -195,7 +190,8 @@ extension Router {
     func transaction(_ request: Request) throws(Problem) -> CommandRequest {
         try Self.readBody(request, allowed: FieldNames(.compare, .then, .otherwise)) {
             (_, fields) throws(Problem) in
-            var transaction = Transaction(comparisons: try Self.compare(fields), then: [])
+            var transaction = Transaction(
+                comparisons: try Self.compare(fields, takesRanges: true), then: [])
             try Self.forEachOperation(of: .then, fields, inTransaction: true) {
                 (operation, _) in transaction.append(operation)
             }
@@ -207,6 +203,7 @@ extension Router {
                     .invalidArgument, .then,
                     "Required: at least one element in compare, then or otherwise.")
             }
+            try transaction.checkSearches()
             transaction.requireTimestamp()
             return CommandRequest(
                 commands: [.transaction(transaction)],
@@ -286,7 +283,7 @@ extension Router {
         }
     }
 
-    static func compare(_ fields: Fields) throws(Problem)
+    static func compare(_ fields: Fields, takesRanges: Bool = false) throws(Problem)
         -> [Transaction.Comparison]
     {
         try fields.refuseLostCondition(.compare)
@@ -295,7 +292,9 @@ extension Router {
         var element = Fields(.body)
         try fields.forEachElement(of: .compare) { (value, index) throws(Problem) in
             try element.read(value, at: .element(.compare, index), allowed: Fields.comparisonNames)
-            comparisons.append(try element.comparison())
+            let isOfKey = element.names.isDisjoint(with: Fields.rowNames)
+            guard isOfKey || takesRanges else { throw element.misplacedRows }
+            comparisons.append(try isOfKey ? element.comparison() : element.rangeComparison())
         }
         return comparisons
     }
@@ -356,8 +355,19 @@ extension Fields {
     }
 
     /// The state that a read is to see.
-    func asOf() throws(Problem) -> Transaction.AsOf {
-        try timestamp(.at).map { .version($0) } ?? .latest
+    /// - Parameter pinned: the version in the cursor, which only `at=latest` gives up.
+    func asOf(continuing pinned: Timestamp? = nil) throws(Problem) -> Transaction.AsOf {
+        guard names.contains(.at) else { return pinned.map { .version($0) } ?? .latest }
+        guard try text(.at, { $0.elementsEqual("latest".utf8) }) == false,
+            let version = try timestamp(.at)
+        else { return .latest }
+        guard pinned ?? version == version else {
+            throw mistake(
+                .cursorMismatch, .at,
+                "Differs from the version of the cursor. Leave it out, or continue at the newest "
+                    + "version with latest.")
+        }
+        return .version(version)
     }
 
     /// The state at `time`, or `age_seconds` ago.

@@ -116,8 +116,20 @@ struct VersionedWriter {
             if let key = operation.key { write(result, of: key, to: &json) }
         case .inserted(let key):
             json.twin("key", "key_base64", key.bytes, alwaysBase64: answer.forcesBase64)
+        case .rowsChanged(let rows):
+            write(rows, withEntries: operation.matchingWrite?.entryBytes != nil, to: &json)
         case .written(nil), .deleted(nil), .missing, .page, .expired, .queried, .unlocked: break
         }
+    }
+
+    private func write(_ rows: ChangedRows, withEntries: Bool, to json: inout JSONWriter) {
+        json.member("count", rows.count)
+        if withEntries { writeEntries(of: rows.page, keysOnly: false, to: &json) }
+        guard let rest = rows.page.rest else { return }
+        json.name("next")
+        json.beginObject()
+        json.write(bounds: rest)
+        json.endObject()
     }
 
     private func write(_ result: PatchResult, of key: Key, to json: inout JSONWriter) {
@@ -168,20 +180,24 @@ struct VersionedWriter {
         }
         json.member(version: entry.version)
         let isOwn = entry.version == version && !ownExpiries.isEmpty
-        let expiresAt = isOwn ? ownExpiries[Key(Bytes(entry.key))] : entry.expiresAt
+        let expiresAt = entry.expiresAt ?? (isOwn ? ownExpiries[Key(Bytes(entry.key))] : nil)
         if let expiresAt { json.member("expires_at", expiresAt.rfc3339) }
         json.endObject()
+    }
+
+    private func writeEntries(of page: VersionedPage, keysOnly: Bool, to json: inout JSONWriter) {
+        // Escapes add about an eighth to JSON.
+        json.reserve(page.byteCount / 8 * 9 + page.count * Self.bytesPerEntry)
+        json.name("entries")
+        json.beginArray()
+        page.forEachEntry { writeEntry($0, keysOnly: keysOnly, to: &json) }
+        json.endArray()
     }
 
     private func writePage(
         _ page: VersionedPage, _ cursor: ScanCursor, to json: inout JSONWriter
     ) {
-        // Escapes add about an eighth to JSON.
-        json.reserve(page.byteCount / 8 * 9 + page.count * Self.bytesPerEntry)
-        json.name("entries")
-        json.beginArray()
-        page.forEachEntry { writeEntry($0, keysOnly: cursor.isKeysOnly, to: &json) }
-        json.endArray()
+        writeEntries(of: page, keysOnly: cursor.isKeysOnly, to: &json)
         if cursor.delimiter != nil {
             json.name("common_prefixes")
             json.beginArray()
@@ -204,6 +220,12 @@ struct VersionedWriter {
 }
 
 extension JSONWriter {
+    /// The keys that are left for the next request, as the fields of that request.
+    mutating func write(bounds rest: KeyRange) {
+        twin("start", "start_base64", rest.start.bytes)
+        if let end = rest.end { twin("end", "end_base64", end.bytes) }
+    }
+
     /// What an open transaction has written has no version yet.
     @inline(__always)
     mutating func member(version: Timestamp) {

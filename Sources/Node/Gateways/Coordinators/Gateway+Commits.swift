@@ -171,13 +171,13 @@ extension CommitLimits {
     func plan(of run: [Command], in regions: RegionMap, needsLocks: Bool = false) -> CommitPlan? {
         guard run.count == 1, case .transaction(let transaction) = run[0], transaction.isWrite
         else { return nil }
-        var undone: KeyRange?
-        if needsLocks, case .undo(let undo)? = transaction.then.first {
-            undone = regions.firstPiece(of: undo.range, in: .versioned)
+        var piece: KeyRange?
+        if needsLocks, let range = transaction.rangeBeyondRegion {
+            piece = regions.firstPiece(of: range, in: .versioned)
         }
         return CommitPlan(
             transaction, limits: self, borders: regions.versionedBorders(in: run[0]),
-            needsLocks: needsLocks, undone: undone)
+            needsLocks: needsLocks, piece: piece)
     }
 
     /// Cuts a large transaction also within its ranges. That is too slow for an event loop.

@@ -84,6 +84,7 @@ extension Command {
             }
         }
         return work.then.contains(where: isRange) || work.otherwise.contains(where: isRange)
+            || work.comparesRanges
     }
 }
 

@@ -38,6 +38,7 @@ extension OperationResult {
         switch self {
         case .found(let found), .written(let found?), .deleted(let found?): found.value.controlCount
         case .page(let page): page.arena.controlCount
+        case .rowsChanged(let rows): rows.page.arena.controlCount
         case .patched(let result):
             (result.value?.controlCount ?? 0) + (result.previous?.value.controlCount ?? 0)
         default: 0

@@ -68,13 +68,16 @@ enum TransactionRecord {
             case .member(let test):
                 bytes.appendField(2, varint: 10)
                 PatchRecord.append(test, 6, to: &bytes)
+            case .noRow(let rows):
+                bytes.appendField(2, varint: 11)
+                RowRecord.append(rows, 7, to: &bytes)
             }
         }
     }
 
     fileprivate enum Kind: UInt64 {
         case get, put, delete, scan, count, deleteRange, touch, increment, undo
-        case configure, expire, inspect, patch, insert, putExpiring
+        case configure, expire, inspect, patch, insert, putExpiring, changeRows
         case query = 70
     }
 
@@ -129,6 +132,9 @@ enum TransactionRecord {
             bytes.begin(.putExpiring, key)
             bytes.appendField(3, bytes: value)
             bytes.appendField(16, varint: time.milliseconds)
+        case .changeRows(let change):
+            bytes.appendField(1, varint: Kind.changeRows.rawValue)
+            RowRecord.append(change, 18, to: &bytes)
         case .undo(let undo):
             bytes.begin(.undo, undo.range)
             bytes.appendField(12, bool: undo.dryRun)
@@ -188,8 +194,10 @@ enum TransactionRecord {
             transaction.needsTimestamp = true
         }
         let operations = transaction.then + transaction.otherwise
-        guard !transaction.isUndo || operations.count == 1 && transaction.comparisons.isEmpty else {
-            throw DecodeError(expected: "an undo that is alone", offset: reader.offset)
+        if transaction.hasLoneOperation, operations.count > 1 || !transaction.comparisons.isEmpty,
+            transaction.isUndo || operations.contains(where: { $0.matchingWrite?.limit != nil })
+        {
+            throw DecodeError(expected: "an operation that is alone", offset: reader.offset)
         }
         return transaction
     }
@@ -226,7 +234,7 @@ enum TransactionRecord {
         var value: Bytes = []
         var numbers: [UInt64] = []
         var bound: Int64 = 0
-        var test: MemberTest?
+        var (test, rows): (MemberTest?, MatchingRows?)
         while let field = try reader.next() {
             switch field.number {
             case 1: key = try reader.copied(field)
@@ -235,6 +243,7 @@ enum TransactionRecord {
             case 4: try reader.numbers(field, into: &numbers)
             case 5: bound = try reader.zigzag(field)
             case 6: test = try PatchRecord.test(reader.message(field))
+            case 7: rows = try RowRecord.read(reader.message(field)).rows
             default: try reader.skip(field)
             }
         }
@@ -242,6 +251,7 @@ enum TransactionRecord {
             return .init(Key(key), .number(order, bound))
         }
         if kind == 10, let test { return .init(Key(key), .member(test)) }
+        if kind == 11, let rows { return .init(absenceOf: rows) }
         let versions = numbers.map { Timestamp(rawValue: $0) }
         switch kind {
         case 0: return .init(Key(key), .present)
@@ -277,6 +287,7 @@ private struct OperationFields {
     var expiresAt = WallTime(milliseconds: 0)
     var work: QueryStep.Work?
     var patch: PatchWrite?
+    var change: Transaction.Operation?
 
     @inline(__always)
     init(_ reader: WireReader) throws(DecodeError) {
@@ -301,6 +312,7 @@ private struct OperationFields {
             case 15: settings.historySeconds = try reader.varint(field)
             case 16: expiresAt.milliseconds = try reader.varint(field)
             case 17: patch = try PatchRecord.write(reader.message(field))
+            case 18: change = .changeRows(try RowRecord.read(reader.message(field)))
             case 60: source = try RestoreStepRecord.source(reader.message(field))
             case 70: work = try QueryRecord.work(reader.message(field))
             default: try reader.skip(field)
@@ -335,6 +347,11 @@ private struct OperationFields {
             insert.key = Key(key)
             return .insert(insert)
         case .putExpiring: return .putExpiring(Key(key), value, at: expiresAt)
+        case .changeRows:
+            guard let change, change.matchingWrite?.rows.query != nil else {
+                throw DecodeError(expected: "a condition", offset: start)
+            }
+            return change
         case .undo:
             var undo = Transaction.Undo(range: scan.range, until: until, dryRun: dryRun)
             undo.source = source

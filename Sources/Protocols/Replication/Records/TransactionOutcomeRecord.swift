@@ -8,7 +8,7 @@ package import Transactions
 package enum TransactionOutcomeRecord {
     private enum Kind: UInt64 {
         case missing, found, page, counted, written, deleted, rangeDeleted, incremented, touched
-        case undone, settings, expired, inspected, patched, inserted
+        case undone, settings, expired, inspected, patched, inserted, rowsChanged
         case queried = 70
     }
 
@@ -55,16 +55,18 @@ package enum TransactionOutcomeRecord {
             case .notUnique(let index, let key): append(9, of: key, in: index, to: &bytes)
             case .notIndexable(let index, let key): append(10, of: key, in: index, to: &bytes)
             case .entriesTooLarge: bytes.appendField(7, varint: 11)
+            case .notMatchable(let key, let fact): append(12, of: key, in: fact, to: &bytes)
+            case .tooManyRows: bytes.appendField(7, varint: 13)
             }
         }
     }
 
     private static func append(
-        _ failure: UInt64, of key: Key, in index: String, to bytes: inout Bytes
+        _ failure: UInt64, of key: Key, in text: String, to bytes: inout Bytes
     ) {
         bytes.appendField(7, varint: failure)
         bytes.appendField(9, optionalBytes: key.bytes)
-        bytes.appendField(12, bytes: Bytes(index.utf8))
+        bytes.appendField(12, bytes: Bytes(text.utf8))
     }
 
     private static func append(
@@ -99,6 +101,11 @@ package enum TransactionOutcomeRecord {
         case .inserted(let key):
             append(.inserted)
             bytes.appendField(16, optionalBytes: key.bytes)
+        case .rowsChanged(let rows):
+            append(.rowsChanged)
+            Self.append(rows.page, to: &bytes)
+            bytes.appendField(6, varint: UInt64(rows.count))
+            bytes.appendField(18, varint: UInt64(rows.valueBytes))
         case .expired: append(.expired)
         case .unlocked: append(.deleted)  // The released form, which has the same response.
         case .inspected(let report):
@@ -213,6 +220,8 @@ package enum TransactionOutcomeRecord {
         case 9: outcome.failure = .notUnique(index: name, key: key ?? .least)
         case 10: outcome.failure = .notIndexable(index: name, key: key ?? .least)
         case 11: outcome.failure = .entriesTooLarge
+        case 12: outcome.failure = .notMatchable(key ?? .least, fact: name)
+        case 13: outcome.failure = .tooManyRows
         default: throw DecodeError(expected: "a failure of a known kind", offset: start)
         }
         return outcome
@@ -294,6 +303,8 @@ package enum TransactionOutcomeRecord {
             patched.expiry = expiry
             return .patched(patched)
         case .inserted: return .inserted(Key(patched.value ?? []))
+        case .rowsChanged:
+            return .rowsChanged(.init(count: count, valueBytes: patched.valueBytes, page: page))
         case .expired: return .expired
         case .inspected: return .inspected(report)
         case .queried: return .queried(queried)

@@ -39,6 +39,7 @@ extension Transaction {
             case .member(let test):
                 add(12, one.key, test.path)
                 add(13, Key(utf8: test.operation.rawValue), test.value ?? [])
+            case .noRow: invariant(false, "a commit compares no range")
             }
         }
         if let readSet {

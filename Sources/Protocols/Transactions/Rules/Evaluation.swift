@@ -19,8 +19,10 @@ struct Evaluation {
     var patchWork = PatchWork()
     var patchedBytes = 0
     private var writtenKeys = WrittenKeys()
-    /// What the range deletes have removed so far. They share one limit and one log entry.
-    private var deleted = RangeWeight.none
+    /// The rows that the conditions have examined so far.
+    var examinedRows = 0
+    /// What the writes of ranges have changed so far. They share one limit and one log entry.
+    private var changed = RangeWeight.none
 
     init(reader: VersionReader, asOf: Transaction.AsOf) {
         self.reader = reader
@@ -65,7 +67,12 @@ struct Evaluation {
             } catch {
                 throw .storage(error)
             }
-            let current = try value(of: comparison.key)
+            let current =
+                if let rows = comparison.rows {
+                    try firstValue(of: rows)
+                } else {
+                    try value(of: comparison.key)
+                }
             guard try holds(comparison, for: current) else {
                 return TransactionOutcome.Mismatch(index: index, actual: current?.version)
             }
@@ -84,7 +91,7 @@ struct Evaluation {
     }
 
     /// Accounts for units of work (`ReadMeter`), and ends an unwanted decision.
-    private func look(times: Int = 1) throws(Interruption) {
+    func look(times: Int = 1) throws(Interruption) {
         for _ in 0..<times where !reader.isWanted() { throw .ruling(.unwanted) }
     }
 
@@ -121,6 +128,7 @@ struct Evaluation {
             return .touched(expiry)
         case .patch(let write): return try patch(write)
         case .insert(let new): return try insert(new)
+        case .changeRows(let rows): return .rowsChanged(try change(rows))
         case .putExpiring(let key, let value, let time):
             writes.write(key, .put(value, .at(time)))
             return .written(previous: nil)
@@ -232,8 +240,8 @@ struct Evaluation {
 
     mutating func value(of key: Key) throws(Interruption) -> VersionedValue? {
         if let write = writes[key] {
-            guard case .put(let value, _) = write else { return nil }
-            return VersionedValue(value: value, version: .newest)
+            guard case .put(let value, let expiry) = write else { return nil }
+            return VersionedValue(value: value, version: .newest, expiresAt: expiry.knownTime)
         }
         let lookup: VersionLookup
         do throws(StorageError) {
@@ -280,23 +288,24 @@ struct Evaluation {
 
     private mutating func keysToDelete(_ range: KeyRange) throws(Interruption) -> [Key] {
         var keys: [Key] = []
-        var sum = deleted
+        var sum = changed
         let limits = reader.limits
         let ending = try visit(range, reverse: false) { key, _ in
             keys.append(Key(Bytes(key)))
-            sum.keys += 1
-            sum.keyBytes += key.count
-            let isTooMuch =
-                sum.keys > limits.keysPerRangeDelete || sum.keyBytes > limits.keyBytesPerRangeDelete
-            return isTooMuch ? .stop : .more
+            return sum.add(keyBytes: key.count, within: limits) ? .more : .stop
         }
-        deleted = sum
+        changed = sum
         guard ending == .complete else { throw .ruling(.rangeTooLarge) }
         return keys
     }
 
+    /// Counts a key that the write of a range changes. Returns false if that is one too many.
+    mutating func weigh(keyBytes: Int) -> Bool {
+        changed.add(keyBytes: keyBytes, within: reader.limits)
+    }
+
     /// Visits what is stored, with the transaction's own writes in their places.
-    private mutating func visit(
+    mutating func visit(
         _ range: KeyRange, reverse: Bool,
         _ body: (UnsafeRawBufferPointer, VersionReader.Entry) -> ScanStep
     ) throws(Interruption) -> VersionReader.Ending {
@@ -325,5 +334,12 @@ struct Evaluation {
         case .stopped: return .stopped
         case .complete: return own.visitAll(body) == .more ? .complete : .stopped
         }
+    }
+}
+
+extension RangeWeight {
+    fileprivate mutating func add(keyBytes count: Int, within limits: RuleLimits) -> Bool {
+        (keys, keyBytes) = (keys + 1, keyBytes + count)
+        return keys <= limits.keysPerRangeDelete && keyBytes <= limits.keyBytesPerRangeDelete
     }
 }

@@ -21,6 +21,10 @@ package struct JoinedResult: Sendable {
         case (.counted(let sum), .counted(let count)): result = .counted(sum + count)
         case (.rangeDeleted(let sum, _), .rangeDeleted(let count, let dryRun)):
             result = .rangeDeleted(count: sum + count, dryRun: dryRun)
+        case (.rowsChanged(let sum), .rowsChanged(let rows)):
+            let valueBytes = sum.valueBytes + rows.valueBytes
+            result = .rowsChanged(
+                ChangedRows(count: sum.count + rows.count, valueBytes: valueBytes))
         case (.inspected(var report), .inspected(let other)):
             report.add(other, limit: lockLimit)
             result = .inspected(report)

@@ -57,10 +57,10 @@ struct OwnWrites {
         _ body: (UnsafeRawBufferPointer, VersionReader.Entry) -> ScanStep
     ) -> ScanStep {
         let key = reverse ? keys.popLast() : keys.popFirst()
-        guard let key, case .put(let value, _)? = writes[key] else { return .more }
+        guard let key, case .put(let value, let expiry)? = writes[key] else { return .more }
         return key.bytes.withUnsafeBytes { key in
             value.withUnsafeBytes { value in
-                body(key, VersionReader.Entry(value: value, version: .newest, expiresAt: nil))
+                body(key, .init(value: value, version: .newest, expiresAt: expiry.knownTime))
             }
         }
     }

@@ -62,6 +62,7 @@ extension TransactionOutcome {
     package var patchedBytes: Int {
         var sum = 0
         for case .patched(let result) in results { sum += result.valueBytes }
+        for case .rowsChanged(let rows) in results { sum += rows.valueBytes }
         return sum
     }
 }
@@ -69,6 +70,19 @@ extension TransactionOutcome {
 extension Evaluation {
     mutating func patch(_ write: PatchWrite) throws(Interruption) -> OperationResult {
         let previous = try value(of: write.key)
+        let new = try newValue(by: write, over: previous)
+        writes.write(write.key, .put(new.value, new.expiry))
+        var result = PatchResult(valueBytes: new.value.count, expiry: new.expiry)
+        if write.returnsEntry { result.value = new.value }
+        if write.returnsPrevious { result.previous = previous }
+        return .patched(result)
+    }
+
+    /// Applies a patch within the limits of the transaction, and writes nothing.
+    @inline(__always)
+    mutating func newValue(
+        by write: PatchWrite, over previous: VersionedValue?
+    ) throws(Interruption) -> (value: Bytes, expiry: PendingWrites.Expiry) {
         let current = previous.map { ($0.value, expiry(of: write.key, $0)) }
         let new: (value: Bytes, expiry: PendingWrites.Expiry)
         do {
@@ -81,11 +95,7 @@ extension Evaluation {
         guard patchedBytes <= Limits.patchedBytes else {
             throw Interruption(.notPatched(PatchFailure(.commitTooLarge), key: write.key))
         }
-        writes.write(write.key, .put(new.value, new.expiry))
-        var result = PatchResult(valueBytes: new.value.count, expiry: new.expiry)
-        if write.returnsEntry { result.value = new.value }
-        if write.returnsPrevious { result.previous = previous }
-        return .patched(result)
+        return new
     }
 
     mutating func holds(_ test: MemberTest, for value: Bytes?, of key: Key) throws(Interruption)

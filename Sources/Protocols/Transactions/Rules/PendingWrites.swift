@@ -11,6 +11,9 @@ package struct PendingWrites: Hashable, Sendable {
 
         package init(timeToLive: UInt64?) { self = timeToLive.map { .after($0) } ?? .never }
 
+        /// The time, unless it depends on the commit.
+        var knownTime: WallTime? { if case .at(let time) = self { time } else { nil } }
+
         package func time(from commit: WallTime) -> WallTime? {
             switch self {
             case .never: nil

@@ -106,7 +106,9 @@ extension Transaction {
                     validUntil: evaluation.validUntil))
         } catch {
             switch error {
-            case .ruling(let ruling): return ruling
+            case .ruling(let ruling):
+                let smaller = withFewerRows(after: ruling, written: evaluation.writes.count)
+                return try smaller?.decide(with: reader) ?? ruling
             case .storage(let error): throw error
             }
         }
@@ -119,7 +121,7 @@ extension Evaluation {
     ) throws(Interruption) -> Bool {
         switch comparison.expectation {
         case .present: current != nil
-        case .absent: current == nil
+        case .absent, .noRow: current == nil
         case .value(let expected): current?.value == expected
         case .anyVersion(of: let versions): current.map { versions.contains($0.version) } ?? false
         case .noVersion(of: let versions):

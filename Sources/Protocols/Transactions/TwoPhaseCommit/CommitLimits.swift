@@ -44,6 +44,7 @@ package struct CommitLimits: Hashable, Sendable {
     private func size(ofPlain transaction: Transaction) -> (keys: Int, bytes: Int)? {
         let count = transaction.keyCount
         guard count <= bulkKeys, transaction.hold?.purpose != .take, !transaction.isJoint,
+            !transaction.comparesRanges,
             let then = transaction.then.plainBytes, let otherwise = transaction.otherwise.plainBytes
         else { return nil }
         var size = then + otherwise

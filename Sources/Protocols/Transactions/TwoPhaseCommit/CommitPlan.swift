@@ -84,16 +84,16 @@ package struct CommitPlan: Sendable {
     /// - Parameters:
     ///   - borders: Ascending; the first keys of the regions inside the transaction's extent.
     ///   - needsLocks: Two phases are needed even for a single part.
-    ///   - undone: The keys of an undo that its first region has. Without them it has no plan.
+    ///   - piece: What the first region has of `rangeBeyondRegion`. Without it there is no plan.
     // Hot path: every transaction, as far as the first guard.
     package init?(
         _ transaction: Transaction, limits: CommitLimits, borders: [Key] = [],
-        needsLocks: Bool = false, undone: KeyRange? = nil
+        needsLocks: Bool = false, piece: KeyRange? = nil
     ) {
         guard
             !borders.isEmpty || needsLocks
                 || Self.mayExceed(limits, transaction) && !limits.fitsOneEntry(transaction),
-            transaction.isWrite, let items = Self.items(of: transaction, undone), !items.isEmpty
+            transaction.isWrite, let items = Self.items(of: transaction, piece), !items.isEmpty
         else { return nil }
         isTooLarge = Self.crossTooMany(borders, items)
         let regions = isTooLarge ? [] : Self.divide(items, at: borders)
@@ -142,7 +142,9 @@ package struct CommitPlan: Sendable {
         guard !items(of: part).isEmpty else { return Transaction(then: [], identity: identity) }
         let operations = branch == .then ? transaction.then : transaction.otherwise
         var work = Transaction(
-            comparisons: indices(.comparisons, part).map { transaction.comparisons[$0] },
+            comparisons: items(.comparisons, part).map {
+                transaction.comparisons[$0.index].restricted(to: $0.range)
+            },
             then: items(branch == .then ? .then : .otherwise, part).map {
                 operations[$0.index].restricted(to: $0.range)
             },
@@ -259,8 +261,8 @@ package struct CommitPlan: Sendable {
     }
 
     /// Returns nil if an operation needs a transaction of its own.
-    private static func items(of transaction: Transaction, _ undone: KeyRange?) -> [Item]? {
-        if let undone { return [Item(list: .then, index: 0, range: undone)] }
+    private static func items(of transaction: Transaction, _ piece: KeyRange?) -> [Item]? {
+        if let piece { return [Item(list: .then, index: 0, range: piece)] }
         var leastPrefix: Key?
         var items: [Item] = []
         func add(_ list: List, _ index: Int, _ key: Key, valueBytes: Int = 0) {
@@ -270,7 +272,7 @@ package struct CommitPlan: Sendable {
             items.append(Item(list: list, index: index, range: range, valueBytes: valueBytes))
         }
         for (index, one) in transaction.comparisons.enumerated() {
-            add(.comparisons, index, one.key)
+            add(.comparisons, index, one.extent)
         }
         for (list, branch) in [(List.then, transaction.then), (.otherwise, transaction.otherwise)] {
             for (index, operation) in branch.enumerated() {

@@ -102,6 +102,13 @@ package struct Prewrite: Hashable, Sendable {
         var operations = Transaction(then: work.then, asOf: work.asOf, readSet: work.readSet)
         if work.hold?.purpose != .commit { operations.readSet?.keys += work.comparisons.map(\.key) }
         operations.hold = work.hold
+        if revisedAt != nil, let range = work.limitedWrite?.rows.range {
+            // History: (1) a row within the limit expires, (2) the revision takes a further row,
+            // which had no intent, (3) a latest read has already missed that write.
+            let written = KeyRange(
+                start: range.start, end: replaced.max()?.successor ?? range.start)
+            operations.then = [work.then[0].restricted(to: written)]
+        }
         let ruling = try operations.decide(with: reader)
         switch ruling {
         case .decided(let decision):

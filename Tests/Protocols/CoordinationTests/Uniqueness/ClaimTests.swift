@@ -174,7 +174,7 @@ import Transactions
         let undo = Transaction(then: [.undo(.init(range: range))], asOf: .version(regions.clock))
         try regions.store(.noRow("a"), .row("z", isTaken ? "x" : "y"))
         let first = KeyRange(end: UniqueRegions.border)
-        let outcome = try #require(try ScheduledCommit(undo, in: regions, undone: first).run())
+        let outcome = try #require(try ScheduledCommit(undo, in: regions, piece: first).run())
         guard case .undone(let result)? = outcome.results.first else {
             return #expect(isTaken && outcome.failure == violation("a"))
         }

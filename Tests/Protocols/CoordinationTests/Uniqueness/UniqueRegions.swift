@@ -160,10 +160,10 @@ final class ScheduledCommit {
         if case .transaction(let end)? = answer { end } else { nil }
     }
 
-    init(_ work: Transaction, in regions: UniqueRegions, undone: KeyRange? = nil) throws {
+    init(_ work: Transaction, in regions: UniqueRegions, piece: KeyRange? = nil) throws {
         self.regions = regions
         let plan = CommitPlan(
-            work, limits: CommitLimits(), borders: [UniqueRegions.border], undone: undone)
+            work, limits: CommitLimits(), borders: [UniqueRegions.border], piece: undone)
         coordinator = TwoPhaseCommit(try #require(plan))
         step(.started)
     }

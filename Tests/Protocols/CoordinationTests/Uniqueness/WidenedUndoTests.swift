@@ -23,7 +23,7 @@ import Transactions
         let work = Transaction(
             then: [.undo(.init(range: range, until: until))], asOf: .version(version))
         let first = regions.map.firstPiece(of: range, in: .versioned)
-        let commit = try ScheduledCommit(work, in: regions, undone: first)
+        let commit = try ScheduledCommit(work, in: regions, piece: first)
         let outcome = try #require(try commit.run())
         #expect(try regions.locks().isEmpty)
         return (outcome.results.first?.undone, outcome.failure, commit.coordinator.restartCount)

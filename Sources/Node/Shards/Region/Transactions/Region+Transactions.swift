@@ -48,6 +48,11 @@ extension Region {
             if shard.work.writes[found: write].heldKey != nil {
                 transaction = transaction.searchForRecord
             }
+            if let whole = transaction.rangeBeyondRegion {
+                let own = whole.intersection(range.keys.versioned)
+                transaction.then = [transaction.then[0].restricted(to: own)]
+                shard.work.writes[found: write].piece = own.isEmpty ? nil : own
+            }
             let wall =
                 wall ?? (transaction.isExpiry ? time.ofCommit(at: now) : decisionTime(at: now))
             shard.work.writes[found: write].attempt.noteDecision(by: wall)
@@ -131,10 +136,6 @@ extension Region {
             if transaction.restoringUndo == nil { hold(VersionUse(.named, of: version), at: now) }
             var transaction = transaction
             transaction.asOf = .version(version)
-            if case .undo(let undo) = transaction.then[0] {
-                let own = undo.range.intersection(range.keys.versioned)
-                transaction.then = [transaction.then[0].restricted(to: own)]
-            }
             readElsewhere(.decide(transaction, wall), .decide(write), at: now, on: &shard)
         case .failure(let refusal): refuseWhenConfirmed(write, refusal, at: now, on: &shard)
         }
@@ -345,7 +346,7 @@ extension Transaction {
     var isDecidedInline: Bool {
         guard !isBlind else { return true }
         let operationCount = max(then.count, otherwise.count) + (hold?.keys.count ?? 0)
-        return (readSet?.ranges.isEmpty ?? true)
+        return (readSet?.ranges.isEmpty ?? true) && !changesManyRows
             && comparisons.count + operationCount + (readSet?.keys.count ?? 0)
                 <= Limits.keysDecidedInline
     }
