@@ -8,6 +8,8 @@ struct IndexClients {
 
     enum Role: Sendable {
         case writer, lessee, reader
+        /// Compares ranges, and writes by conditions.
+        case matcher
         /// Declares an index, removes it after a while, and declares another.
         case keeper(isUnique: Bool)
     }
@@ -44,6 +46,7 @@ struct IndexClients {
             case .writer: workload.drawWrite(after: history, at: now)
             case .lessee: workload.drawLease(after: history, at: now)
             case .reader: workload.drawQuery(after: history)
+            case .matcher: workload.drawMatching(after: history)
             case .keeper(let isUnique): drawCatalogJob(for: client, isUnique: isUnique)
             }
         clients[client].job = job

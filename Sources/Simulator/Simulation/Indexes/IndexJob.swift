@@ -68,6 +68,8 @@ struct IndexHistory {
     var indexes: [IndexLife] = []
     var writes: [RowWrite] = []
     var queries: [QueryJob] = []
+    /// Each step of these jobs, with its outcome.
+    var matches: [MatchingJob] = []
     /// The last acknowledged `mail` of each key.
     var mails: [String: String] = [:]
     /// The last versions in responses, ascending.

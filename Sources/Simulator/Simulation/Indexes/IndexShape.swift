@@ -59,6 +59,7 @@ extension Shape {
         if !splits.keys.isEmpty { drawIndexBorders(from: &generator) }
         indexes.rivalCount = generator.pick([4, 4, 4, 12])
         indexes.hasScopes = generator.chance(1, in: 2)
+        indexes.roles += repeatElement(.matcher, count: generator.pick(1...2))
         guard indexes.hasScopes else { return }
         let inFolders = [Key(utf8: "x/a2"): "x/a/2", Key(utf8: "x/b2"): "x/b/2"]
         splits.versionedKeys = splits.versionedKeys.map { inFolders[$0].map(Key.init(utf8:)) ?? $0 }

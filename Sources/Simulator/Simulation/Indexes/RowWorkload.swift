@@ -41,11 +41,14 @@ struct RowWorkload {
         }
         var job = WriteJob(way, changes, after: history.told)
         job.mayMeetOddRows = shape.hasOddRows
-        if case .transaction = way, generator.chance(1, in: 4) {
-            markCount += 1
-            job.name = "row\(markCount)"
-        }
+        if case .transaction = way, generator.chance(1, in: 4) { job.name = "row\(takeMark())" }
         return job
+    }
+
+    /// A number that no other request has.
+    mutating func takeMark() -> Int {
+        markCount += 1
+        return markCount
     }
 
     /// Writes a row that lives for a second, and then touches it at the last moment.
@@ -113,8 +116,7 @@ struct RowWorkload {
 
     private mutating func drawIsOdd() -> Bool { shape.hasOddRows && generator.chance(1, in: 50) }
 
-    private mutating func drawRow(_ kind: RowChange.Kind, _ key: String, mail: String?) -> RowChange
-    {
+    mutating func drawRow(_ kind: RowChange.Kind, _ key: String, mail: String?) -> RowChange {
         var members: SimFields = [:]
         if generator.chance(5, in: 6) {
             members += ["n": drawIsOdd() ? "one" : .number(generator.pick(-2...4))]
@@ -135,8 +137,7 @@ struct RowWorkload {
     mutating func row(_ kind: RowChange.Kind, _ key: String, _ members: SimFields, mail: String?)
         -> RowChange
     {
-        markCount += 1
-        var (change, members) = (RowChange(kind, key), members + ["mark": .number(markCount)])
+        var (change, members) = (RowChange(kind, key), members + ["mark": .number(takeMark())])
         if let mail { members += ["mail": .text(mail)] }
         (change.value, change.mail, change.mark) = (.object(members), mail, markCount)
         return change

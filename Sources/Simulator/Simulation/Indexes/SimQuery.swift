@@ -78,13 +78,30 @@ struct SimQuery {
         return SimColumn.allCases.filter { $0 != .key && used.contains($0) }
     }
 
-    var body: SimFields {
-        var body: SimFields = [
-            "start": .text(keys.start.shown), "end": .text(keys.end?.shown ?? ""),
+    var hasCondition: Bool { !conditions.isEmpty || !alternatives.isEmpty }
+
+    private var bounds: SimFields {
+        let start = SimJSON.text(String(decoding: Base64.encode(keys.start.bytes), as: UTF8.self))
+        return
+            (keys.start.bytes.contains(0)
+            ? ["start_base64": start] : ["start": .text(keys.start.shown)])
+            + ["end": .text(keys.end?.shown ?? "")]
+    }
+
+    private var matching: SimFields {
+        let fields: SimFields = [
             "columns": .objects(usedColumns.map(\.declared)),
             "where": .objects(conditions.map(\.fields)), "invalid": isStrict ? "error" : "null",
         ]
-        if !alternatives.isEmpty { body += ["where_any": .objects(alternatives.map(\.fields))] }
+        guard !alternatives.isEmpty else { return fields }
+        return fields + ["where_any": .objects(alternatives.map(\.fields))]
+    }
+
+    /// The fields that name its rows in a transaction.
+    var range: SimFields { hasCondition ? bounds + ["matching": .object(matching)] : bounds }
+
+    var body: SimFields {
+        var body = bounds + matching
         if form == .rows {
             body += ["select": .array(["_key", "_version"]), "limit": .number(limit)]
         } else {
@@ -103,13 +120,15 @@ struct SimQuery {
 
     // MARK: The model
 
+    func selects(_ row: SimRow) -> Bool {
+        conditions.allSatisfy { $0.holds(for: row) }
+            && (alternatives.isEmpty || alternatives.contains { $0.holds(for: row) })
+    }
+
     /// Returns the expected rows of all pages together.
     /// - Parameter rows: in the order of their keys.
     func result(over rows: [SimRow]) -> [[SimCell]] {
-        let found = rows.filter { row in
-            conditions.allSatisfy { $0.holds(for: row) }
-                && (alternatives.isEmpty || alternatives.contains { $0.holds(for: row) })
-        }
+        let found = rows.filter(selects)
         switch form {
         case .rows:
             return found.sorted(by: precedes).prefix(isCut ? limit : .max).map {

@@ -157,5 +157,6 @@ extension World {
         let rows = RowReplay(versions.changes)
         report(QueryResults(rows: rows).violations(in: indexes.history.queries))
         report(UniqueRows(rows: rows, history: indexes.history).violations())
+        report(MatchingWrites(versions.changes, rows: rows).violations(in: indexes.history.matches))
     }
 }

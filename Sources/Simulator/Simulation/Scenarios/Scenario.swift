@@ -84,6 +84,7 @@ package struct Scenario {
         ],
         "transactions": [
             "transactions", "versions", "isolation", "idempotency", "open", "sharing", "syncs",
+            "conditions",
         ],
         "commits": ["commits", "costs", "shortcuts", "names", "distributed", "async"],
         "regions": ["regions", "placement", "merges", "followers", "distance", "zones"],

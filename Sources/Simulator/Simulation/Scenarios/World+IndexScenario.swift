@@ -7,6 +7,8 @@
 ///     rows batch put x/a1 mail=m, put x/b1 mail=m at 1     the same as a batch
 ///     rows undo x/ V at 1       the first request of an undo to the version of `keep`
 ///     query city.eq.a n.desc at 2       sends a query for x/; `past V` may precede `at`
+///     matching unless n.eq.1 put x/a1 n=1 at 2     compares the range x/ (`matchingJob`)
+///     matching merge n.eq.1 n=2 limit=1 named at 2     also `delete`; it follows `next`
 ///     await rows                until all these requests have ended
 ///     rivals 64 for ada in 900  so many rows claim one `mail`, and all know the result in time
 ///     await sections            until the sections of all regions are finished
@@ -21,12 +23,14 @@ extension World {
         let node = nodes.first { words.suffix(2) == ["at", "\($0.id + 1)"] }
         let rest = Array(words.dropLast(2))
         switch (verb, node) {
-        case ("index", let node?), ("rows", let node?), ("query", let node?):
+        case ("index", let node?), ("rows", let node?), ("query", let node?),
+            ("matching", let node?):
             if !splits.hasBegun { beginServices() }
             let job: (any IndexJob)? =
                 switch verb {
                 case "index": catalogJob(rest)
                 case "rows": writeJob(rest)
+                case "matching": matchingJob(rest)
                 default: queryJob(rest)
                 }
             guard let job else { return false }
@@ -94,6 +98,28 @@ extension World {
         }
         var job = WriteJob(isBatch ? .batch : .transaction, changes, after: indexes.history.told)
         job.mayMeetOddRows = true
+        return job
+    }
+
+    private func matchingJob(_ words: [String]) -> MatchingJob? {
+        guard words.count > 1, let rows = queryJob([words[1]])?.query else { return nil }
+        var job = MatchingJob(number: indexes.workload.takeMark(), after: indexes.history.told)
+        var numbers: [String: Int] = [:]
+        for pair in words.map({ $0.split(separator: "=") }) where pair.count == 2 {
+            numbers[String(pair[0])] = Int(pair[1])
+        }
+        let members: SimFields = ["n": .number(numbers["n"] ?? 0)]
+        job.isNamed = words.contains("named")
+        switch words[0] {
+        case "unless" where words.count > 3:
+            job.comparison = rows
+            job.booking = indexes.workload.row(.put, words[3], members, mail: nil)
+        case "merge", "delete":
+            job.write = .init(
+                rows: rows, members: words[0] == "merge" ? members : nil, limit: numbers["limit"],
+                returnsEntries: numbers["limit"] != nil)
+        default: return nil
+        }
         return job
     }
 

@@ -32,4 +32,12 @@ package enum IndexBug: CaseIterable, Sendable {
     case revivedRowMakesNoClaim
     /// A claim in a folder asks only its own region, although the folder is split.
     case claimStaysInRegion
+    /// A comparison of a range holds only the first key of that range.
+    case comparedRangeIsNotHeld
+    /// A condition counts as false for all rows behind the first step of its query.
+    case conditionEndsWithStep
+    /// A write by a condition commits although a row that it has matched has expired by then.
+    case matchOutlivesRow
+    /// An undo or a write with a limit commits although a split has taken some of its keys.
+    case pieceIgnoresSplit
 }
