@@ -15,8 +15,8 @@ struct DeleteCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         let matching = """
 
 
-            With --where or --where-any, only the rows that match are deleted, as kv query
-            finds them. \(MatchingWrite.help)
+            With --where or --where-any, it deletes only the rows that kv query finds.
+            \(MatchingWrite.help)
 
               \(delete) --prefix orders/ --where state:text.eq.cancelled --yes
             """

@@ -20,10 +20,10 @@ struct PatchCommand: AsyncParsableCommand {
               martlet kv patch posts/1 '[{"op":"increment","path":"/likes","value":1}]'
               martlet kv patch settings --create < changes.json
 
-            With --prefix and a condition in place of the key, it changes the rows that
-            kv query finds. \(MatchingWrite.help)
+            With --prefix and --where instead of a key, it changes what kv query finds.
+            \(MatchingWrite.help)
 
-              martlet kv patch --prefix jobs/ --where tries:int64.gt.3 '{"dead":true}' --yes
+              martlet kv patch --prefix jobs/ --where age:int64.gt.3 '{"old":true}' --yes
 
             If a patch must not apply twice, give --idempotency-key. You can then repeat
             the command even after it was killed.

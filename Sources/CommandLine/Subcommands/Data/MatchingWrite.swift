@@ -25,11 +25,11 @@ struct MatchingWrite {
     /// Maximum number of rows that a step changes. Other writers of the range wait for it.
     private static let rowsPerStep = 1_000
 
-    /// It continues a line of a command's help.
+    /// The part of the help that both commands share.
     static let help = """
-        It prints their number. Each step of up to 1,000 rows is atomic,
-        and a failure says how to go on. Run it with --dry-run first: a misspelt column
-        reads as NULL in every row.
+        It prints their number. Each step of up to \(rowsPerStep) rows is atomic, and a failure
+        says how to go on. Count with --dry-run first, because a misspelt column reads
+        as NULL in every row.
         """
 
     private let options: MatchingOptions
