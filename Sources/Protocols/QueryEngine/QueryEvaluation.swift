@@ -75,7 +75,8 @@ package struct QueryEvaluation {
     /// - Returns: false if the step has ended before this key, has failed at it, or needs no other.
     // Hot path: every row of a query.
     package mutating func add(
-        key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, version: UInt64
+        key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, version: UInt64,
+        expiresAt: WallTime? = nil
     ) -> Bool {
         guard !isFull else {
             next = Key(Bytes(key))
@@ -97,8 +98,8 @@ package struct QueryEvaluation {
                 if isBestFirst { return best?.enteredCount != rowLimit }
             } else if groups != nil {
                 try groups?.add(row)
-            } else if writer.listsKeys {
-                writer.append(key: key)
+            } else if writer.listsMatches {
+                writer.append(match: key, value, version: version, expiresAt: expiresAt)
             } else {
                 for index in selection.indices {
                     writer.append(try row.cell(selection[index]), at: index)

@@ -11,8 +11,8 @@ package enum RowFormat: UInt64, Hashable, Sendable {
     case lines
     /// One record batch of Arrow IPC, or nothing if there are no rows.
     case arrow
-    /// Only the keys, each after its length. It never leaves its store.
-    case keys
+    /// Each row as a `MatchedRow`, without and with its value. These two never leave their store.
+    case keys, entries
 }
 
 package struct RowPage: Hashable, Sendable {
@@ -22,17 +22,6 @@ package struct RowPage: Hashable, Sendable {
     package init(rowCount: Int = 0, bytes: Bytes = []) {
         self.rowCount = rowCount
         self.bytes = bytes
-    }
-
-    /// The rows of `RowFormat.keys`.
-    package var keys: [Key] {
-        var cursor = ByteCursor(bytes)
-        do throws(DecodeError) {
-            return try (0..<rowCount).map { _ throws(DecodeError) in Key(try cursor.readPrefixed())
-            }
-        } catch {
-            fatalError("a page of keys has what its writer has appended: \(error)")
-        }
     }
 }
 
@@ -103,11 +92,14 @@ struct RowWriter {
         if format == .lines { json.append(UInt8(ascii: "\n")) }
     }
 
-    var listsKeys: Bool { format == .keys }
+    var listsMatches: Bool { format == .keys || format == .entries }
 
-    mutating func append(key: UnsafeRawBufferPointer) {
-        json.appendVarint(UInt64(key.count))
-        json.append(contentsOf: key)
+    mutating func append(
+        match key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer, version: UInt64,
+        expiresAt: WallTime?
+    ) {
+        let kept = format == .entries ? value : UnsafeRawBufferPointer(start: nil, count: 0)
+        MatchedRow.append(key, kept, version: version, expiresAt: expiresAt, to: &json)
         rowCount += 1
     }
 

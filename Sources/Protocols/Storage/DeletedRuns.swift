@@ -224,18 +224,18 @@ package struct DeletedRuns: Sendable {
         }
     }
 
-    /// The newest pieces remain apart, so that a slightly older read can skip the rest.
+    /// The newest pieces remain apart, so that a slightly older read can skip the rest. Those of
+    /// the highest version are always joined, because no query can skip any of them.
     /// - Parameter pieces: adjacent, and without written groups.
     private static func joinOldest(of pieces: inout [Piece]) {
-        while pieces.count > Limits.piecesPerDeletedRun {
+        while pieces.count > 1 {
+            let isCrowded = pieces.count > Limits.piecesPerDeletedRun
             let pairs = pieces.indices.dropLast().lazy
                 .filter { [pieces] in pieces[$0].isConfirmed && pieces[$0 + 1].isConfirmed }
-                .map { [pieces] index in
-                    let (one, next) = (pieces[index].run.version, pieces[index + 1].run.version)
-                    // Otherwise the runs of transactions would take the older ones from queries.
-                    return (max(one, next), min(one, next) == .max ? 0 : 1, index)
-                }
-            guard let (version, _, index) = pairs.min(by: <) else { return }
+                .map { [pieces] in (pieces[$0].run.version, pieces[$0 + 1].run.version, $0) }
+            let highest = pairs.first { min($0.0, $0.1) == .max }.map { ($0.0, $0.2) }
+            let oldest = isCrowded ? pairs.map { (max($0.0, $0.1), $0.2) }.min(by: <) : nil
+            guard let (version, index) = highest ?? oldest else { return }
             let next = pieces.remove(at: index + 1)
             (pieces[index].run.end, pieces[index].run.version) = (next.run.end, version)
             pieces[index].since = max(pieces[index].since, next.since)

@@ -33,6 +33,15 @@ struct Candidate {
     }
 }
 
+extension QueryEvaluation {
+    @inline(__always)
+    mutating func add(_ key: UnsafeRawBufferPointer, _ entry: VersionReader.Entry) -> Bool {
+        add(
+            key: key, value: entry.value, version: entry.version.rawValue,
+            expiresAt: entry.expiresAt)
+    }
+}
+
 extension VersionReader {
     /// Reads the row of a candidate without a copy, and evaluates it if it has that version.
     func evaluate(
@@ -45,9 +54,7 @@ extension VersionReader {
             isCached = try show(candidate.row) { key, entry in
                 found.visible = entry.version
                 found.looks += entry.value.count / (Limits.bytesPerCost * Limits.costPerSeek)
-                found.goesOn =
-                    !candidate.counts(at: entry.version)
-                    || evaluation.add(key: key, value: entry.value, version: entry.version.rawValue)
+                found.goesOn = !candidate.counts(at: entry.version) || evaluation.add(key, entry)
                 return .stop
             }
         } catch {

@@ -106,9 +106,11 @@ struct QueryScan {
     // MARK: Credit
 
     /// Limits the work in the index to the credit. The first step of a request may also spend the
-    /// work of the request itself.
+    /// work of the request itself, and the decision about a write that of its log entry.
     mutating func limitCredit(isFirst: Bool) {
-        freeLooks = Limits.looksOfEmptyScan + (isFirst ? Limits.workPerRequest : 0)
+        freeLooks =
+            Limits.looksOfEmptyScan + (isFirst ? Limits.workPerRequest : 0)
+            + (reader.version == .newest ? Limits.looksOfWrite : 0)
     }
 
     /// The looks that may be spent. The one seek of a plain scan is kept in reserve besides.
@@ -305,7 +307,7 @@ struct QueryScan {
                 }
                 // A full page ends at the next row, like that of a plain scan.
                 guard isChosen(key, entry) || evaluation.isFull,
-                    !evaluation.add(key: key, value: entry.value, version: entry.version.rawValue)
+                    !evaluation.add(key, entry)
                 else { return .more }
                 isStopped = true
                 return .stop

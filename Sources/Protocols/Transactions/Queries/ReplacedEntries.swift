@@ -43,7 +43,9 @@ struct ReplacedEntries {
         guard let (found, cost) = run.take(), cost > 0 || savesSeek, let runs else { return }
         let ended = DeletedRun(start: found.start, end: border(), version: found.version)
         runs.shared.use {
-            guard cost >= $0.recordsPerRun || savesSeek && $0.hasSpareRoom else { return }
+            // Each decision that takes a job finds the entry of the one before.
+            let isUseful = savesSeek || found.version == Timestamp.newest.rawValue
+            guard cost >= $0.recordsPerRun || isUseful && $0.hasSpareRoom else { return }
             $0.report(ended, in: runs.state)
         }
     }

@@ -18,6 +18,9 @@ extension Limits {
     package static let searchesPerTransaction = 256
     /// The `limit` up to which an event loop tries such a write, if an index finds its rows.
     static let rowsChangedInline = 16
+    /// The work that the search of a write may spend in an index before a scan competes with it.
+    /// The log entry and its sync cost more than that.
+    static let looksOfWrite = 32
     /// Bytes of returned entries that fit into a recorded outcome beside the bounds of `next`.
     static let recordedEntryBytes = outcomeBytes - 3 * keyBytes
 }

@@ -1,5 +1,5 @@
-/// Finds the rows of a condition with the steps of a query, and passes their keys to the rules for
-/// one key.
+/// Finds the rows of a condition with the steps of a query, and passes them to the rules for one
+/// key.
 ///
 /// Finding and writing are one decision over one state. History that this prevents: (1) a query
 /// finds a cancelled order, (2) another client pays it, (3) the order is deleted by its key.
@@ -9,90 +9,100 @@ internal import QueryEngine
 internal import Storage
 
 extension Evaluation {
-    /// The value of the first matching row; nil if no row matches.
-    mutating func firstValue(of rows: MatchingRows) throws(Interruption) -> VersionedValue? {
-        guard let key = try keys(of: rows, limit: 1, toTheEnd: true).found.first else { return nil }
-        return try value(of: key)
+    /// The first matching row, without its value; nil if no row matches.
+    mutating func firstMatch(of rows: MatchingRows) throws(Interruption) -> VersionedValue? {
+        guard let query = rows.query else { return try firstRow(in: rows.range) }
+        var rest = rows.range.intersection(query.keyBounds)
+        // History without the loop: (1) a step ends before the booking that overlaps, (2) the
+        // comparison holds.
+        while !rest.isEmpty {
+            let step = try step(of: query, as: .keys, limit: 1, over: &rest)
+            if let row = step.first { return read(row) }
+            try checkExaminedRows()
+        }
+        return nil
     }
 
-    /// All keys are collected before the first write, so no row is met twice, wherever its new
-    /// value belongs in an index.
+    /// The steps read the stored state, and `next` is a key. So no row is met twice, wherever its
+    /// new value belongs in an index.
     mutating func change(_ change: MatchingWrite) throws(Interruption) -> ChangedRows {
-        var (keys, next) = try keys(
-            of: change.rows, limit: change.limit, toTheEnd: change.limit == nil)
         var result = ChangedRows()
-        for key in keys {
-            try look()
-            guard try write(key, by: change, into: &result) else {
-                next = key
+        guard let query = change.rows.query else { throw .ruling(.unwanted) }
+        let format: RowFormat = change.patch == nil && change.entryBytes == nil ? .keys : .entries
+        var rest = change.rows.range.intersection(query.keyBounds)
+        while !rest.isEmpty {
+            let rows = try step(of: query, as: format, limit: change.limit, over: &rest)
+            if change.limit == nil { try checkExaminedRows() }
+            for row in rows where try !write(row, by: change, into: &result) {
+                rest = KeyRange(start: row.key, end: change.rows.range.end)
                 break
             }
+            if change.limit != nil { break }
         }
-        if change.limit != nil, let start = (next ?? change.rows.range.end)?.asBound {
-            let rest = KeyRange(start: start, end: change.rows.bounds.end)
-            result.page.rest = rest.isEmpty ? nil : rest
+        let next = rest.isEmpty ? change.rows.range.end : rest.start
+        if change.limit != nil, let start = next?.asBound, change.rows.bounds.contains(start) {
+            result.page.rest = KeyRange(start: start, end: change.rows.bounds.end)
         }
         return result
     }
 
     /// Returns false if an operation with a limit has to end before this row.
     private mutating func write(
-        _ key: Key, by change: MatchingWrite, into result: inout ChangedRows
+        _ row: MatchedRow, by change: MatchingWrite, into result: inout ChangedRows
     ) throws(Interruption) -> Bool {
+        try look()
         let mayEnd = change.limit != nil && result.count > 0
         if mayEnd, writes.storedBytes >= reader.limits.bytesPerPage { return false }
-        // This read notes the expiry. History otherwise: (1) a row matches, (2) it expires before
-        // the commit, (3) the patch revives it, or a worker gets a job that has ended.
-        guard var entry = try value(of: key) else { return true }
+        var entry = read(row)
         var write = PendingWrites.Write.delete
         if let patch = change.patch {
-            let new = try newValue(by: PatchWrite(key, patch), over: entry)
+            let new = try newValue(by: PatchWrite(row.key, patch), over: entry)
             (write, entry.value, entry.version) = (.put(new.value, new.expiry), new.value, .newest)
         }
         if let room = change.entryBytes {
-            let size = key.bytes.count + entry.value.count + Limits.bytesPerPageEntry
+            let size = row.key.bytes.count + entry.value.count + Limits.bytesPerPageEntry
             if mayEnd, result.page.byteCount + size > room { return false }
-            result.page.append(key, entry)
+            result.page.append(row.key, entry)
         }
-        guard weigh(keyBytes: key.bytes.count) else { throw .ruling(.failed(.tooManyRows)) }
-        writes.write(key, write)
+        guard weigh(keyBytes: row.key.bytes.count) else { throw .ruling(.failed(.tooManyRows)) }
+        writes.write(row.key, write)
         result.count += 1
         if change.patch != nil { result.valueBytes += entry.value.count }
         return true
     }
 
-    /// The matching keys in their order, and the first key that was not examined.
-    ///
-    /// - Parameter toTheEnd: whether further steps follow the first. History without them: (1) a
-    ///   step ends before the booking that overlaps, (2) the comparison holds.
-    private mutating func keys(
-        of rows: MatchingRows, limit: Int?, toTheEnd: Bool
-    ) throws(Interruption) -> (found: [Key], next: Key?) {
-        guard let query = rows.query else { return (try firstKey(in: rows.range), nil) }
-        var (found, rest) = ([Key](), rows.range.intersection(query.keyBounds))
-        while !rest.isEmpty {
-            let work = QueryStep.Work.evaluate(query, .keys, limit: limit.map { $0 - found.count })
-            let step = try reader.result(of: QueryStep(work, over: rest))
-            if case .mismatch(let key, _, _)? = step.failure, let failure = step.failure {
-                throw .ruling(.failed(.notMatchable(key, fact: failure.fact(in: query))))
-            }
-            invariant(step.failure == nil && step.paused == nil, "a search of keys has a result")
-            examinedRows += step.scannedCount
-            guard !toTheEnd || examinedRows <= reader.limits.rowsPerConditions else {
-                throw .ruling(.failed(.tooManyRows))
-            }
-            found += step.page.keys
-            guard let next = step.next else { break }
-            guard toTheEnd, found.count != limit else { return (found, next) }
-            rest.start = next
-        }
-        return (found, nil)
+    /// Lets the decision depend on a row. History without its expiry: (1) a row matches, (2) it
+    /// expires before the commit, (3) a worker gets a job that has ended.
+    private mutating func read(_ row: MatchedRow) -> VersionedValue {
+        note(row.expiresAt)
+        return .init(
+            value: row.value, version: .init(rawValue: row.version), expiresAt: row.expiresAt)
     }
 
-    private mutating func firstKey(in range: KeyRange) throws(Interruption) -> [Key] {
-        var found: [Key] = []
-        _ = try visit(range, reverse: false) { key, _ in
-            found.append(Key(Bytes(key)))
+    /// Returns the matches of one step in the order of their keys, and shortens `rest`.
+    private mutating func step(
+        of query: Query, as format: RowFormat, limit: Int?, over rest: inout KeyRange
+    ) throws(Interruption) -> [MatchedRow] {
+        let step = try reader.result(
+            of: QueryStep(.evaluate(query, format, limit: limit), over: rest))
+        if let failure = step.failure, case .mismatch(let key, _, _) = failure {
+            throw .ruling(.failed(.notMatchable(key, fact: failure.fact(in: query))))
+        }
+        invariant(step.failure == nil && step.paused == nil, "the step of a condition has a result")
+        examinedRows += step.scannedCount
+        rest = step.next.map { KeyRange(start: $0, end: rest.end) } ?? .empty
+        return step.page.matches
+    }
+
+    private func checkExaminedRows() throws(Interruption) {
+        guard examinedRows > reader.limits.rowsPerConditions else { return }
+        throw .ruling(.failed(.tooManyRows))
+    }
+
+    private mutating func firstRow(in range: KeyRange) throws(Interruption) -> VersionedValue? {
+        var found: VersionedValue?
+        _ = try visit(range, reverse: false) { _, entry in
+            found = VersionedValue(value: [], version: entry.version, expiresAt: entry.expiresAt)
             return .stop
         }
         return found

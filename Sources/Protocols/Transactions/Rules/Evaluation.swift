@@ -69,7 +69,7 @@ struct Evaluation {
             }
             let current =
                 if let rows = comparison.rows {
-                    try firstValue(of: rows)
+                    try firstMatch(of: rows)
                 } else {
                     try value(of: comparison.key)
                 }
@@ -261,7 +261,7 @@ struct Evaluation {
         }
     }
 
-    private mutating func note(_ expiresAt: WallTime?) {
+    mutating func note(_ expiresAt: WallTime?) {
         guard let expiresAt else { return }
         validUntil = min(validUntil ?? expiresAt, expiresAt)
     }

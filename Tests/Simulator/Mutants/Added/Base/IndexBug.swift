@@ -34,7 +34,7 @@ package enum IndexBug: CaseIterable, Sendable {
     case claimStaysInRegion
     /// A comparison of a range holds only the first key of that range.
     case comparedRangeIsNotHeld
-    /// A condition counts as false for all rows behind the first step of its query.
+    /// A comparison of a range holds if the first step of its query finds no row.
     case conditionEndsWithStep
     /// A write by a condition commits although a row that it has matched has expired by then.
     case matchOutlivesRow
