@@ -91,7 +91,7 @@ package struct Transaction: Hashable, Sendable {
         case touch(Key, timeToLive: UInt64?)
         indirect case patch(PatchWrite)
         indirect case insert(Insert)
-        indirect case changeRows(MatchingWrite)
+        indirect case changeRows(RowsWrite)
         /// Commits what an open transaction has patched, with the expiry of the value before.
         case putExpiring(Key, Bytes, at: WallTime)
         indirect case undo(Undo)

@@ -154,7 +154,7 @@ import Transactions
         try text.add(condition: Bytes("n.gt.3".utf8))
         var rows = MatchingRows(in: KeyRange(prefix: Self.key), matching: try Query(text))
         rows.range.start = Self.key.successor
-        var limited = MatchingWrite(rows, patch: try Patch(.merge, Bytes("{}".utf8)), limit: 7)
+        var limited = RowsWrite(rows, patch: try Patch(.merge, Bytes("{}".utf8)), limit: 7)
         limited.entryBytes = 100
         var page = VersionedPage()
         page.rest = rows.range
@@ -164,7 +164,7 @@ import Transactions
             comparisons: [
                 .init(absenceOf: rows), .init(absenceOf: .init(in: .all, matching: nil)),
             ],
-            then: [.changeRows(MatchingWrite(rows))])
+            then: [.changeRows(RowsWrite(rows))])
         try passThroughSchema(whole, outcome)
         try passThroughSchema(Transaction(then: [.changeRows(limited)]), outcome)
     }

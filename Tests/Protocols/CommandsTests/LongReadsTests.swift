@@ -33,7 +33,7 @@ import Transactions
         let step = QueryStep(.evaluate(query, .elements, limit: 1), over: .all)
         #expect(EngineRead.atVersion(Transaction(then: [.query(step)]), .zero).isQueryStep)
         for limit in [nil, 1] {
-            let write = MatchingWrite(MatchingRows(in: .all, matching: query), limit: limit)
+            let write = RowsWrite(MatchingRows(in: .all, matching: query), limit: limit)
             let read = EngineRead.decide(Transaction(then: [.changeRows(write)]), wall)
             #expect(!read.isQueryStep && !read.isCount)
         }

@@ -29,7 +29,7 @@ extension Fields {
     }
 
     /// Reads a `delete`, `merge` or `patch` that has one of the `rowNames`.
-    func matchingWrite(_ kind: Patch.Kind?) throws(Problem) -> Transaction.Operation {
+    func rowsWrite(_ kind: Patch.Kind?) throws(Problem) -> Transaction.Operation {
         let returning: FieldName = kind == nil ? .returnPrevious : .returnEntry
         var allowed = Self.rowNames.union(FieldNames(.operation, .limit, returning))
         if kind != nil { allowed.formUnion(Self.valueNames) }
@@ -42,7 +42,7 @@ extension Fields {
                 "Required with bounds: the columns and where of a query."
                     + (kind == nil ? " The operation delete_range deletes a whole range." : ""))
         }
-        var change = MatchingWrite(MatchingRows(in: bounds, matching: query))
+        var change = RowsWrite(MatchingRows(in: bounds, matching: query))
         if let kind { change.patch = try patch(kind) }
         change.limit = try integer(.limit, in: 1...UInt64(Limits.rowsPerChange)).map { Int($0) }
         guard try flag(returning) == true else { return .changeRows(change) }
@@ -107,7 +107,7 @@ extension Transaction {
     }
 
     private func check(
-        _ change: MatchingWrite, at place: Place, after earlier: ArraySlice<Operation>
+        _ change: RowsWrite, at place: Place, after earlier: ArraySlice<Operation>
     ) throws(Problem) {
         guard change.limit == nil || comparisons.isEmpty && otherwise.isEmpty && then.count == 1
         else {

@@ -98,7 +98,7 @@ enum VersionedOperation: String, CaseIterable {
             guard !isOpen else { throw fields.misplacedRows }
             let kind: Patch.Kind? =
                 operation == .delete ? nil : operation == .merge ? .merge : .steps
-            return (operation, try fields.matchingWrite(kind))
+            return (operation, try fields.rowsWrite(kind))
         }
         let isConditional = !fields.names.isDisjoint(with: operation.conditionNames)
         guard !inTransaction || !isConditional else {

@@ -117,7 +117,7 @@ struct VersionedWriter {
         case .inserted(let key):
             json.twin("key", "key_base64", key.bytes, alwaysBase64: answer.forcesBase64)
         case .rowsChanged(let rows):
-            write(rows, withEntries: operation.matchingWrite?.entryBytes != nil, to: &json)
+            write(rows, withEntries: operation.rowsWrite?.entryBytes != nil, to: &json)
         case .written(nil), .deleted(nil), .missing, .page, .expired, .queried, .unlocked: break
         }
     }

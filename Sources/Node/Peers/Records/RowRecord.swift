@@ -6,14 +6,14 @@ internal import Transactions
 
 enum RowRecord {
     static func append(_ rows: MatchingRows, _ number: UInt32, to bytes: inout Bytes) {
-        bytes.appendMessage(number) { append(fieldsOf: MatchingWrite(rows), to: &$0) }
+        bytes.appendMessage(number) { append(fieldsOf: RowsWrite(rows), to: &$0) }
     }
 
-    static func append(_ change: MatchingWrite, _ number: UInt32, to bytes: inout Bytes) {
+    static func append(_ change: RowsWrite, _ number: UInt32, to bytes: inout Bytes) {
         bytes.appendMessage(number) { append(fieldsOf: change, to: &$0) }
     }
 
-    private static func append(fieldsOf change: MatchingWrite, to bytes: inout Bytes) {
+    private static func append(fieldsOf change: RowsWrite, to bytes: inout Bytes) {
         bytes.appendField(1, range: change.rows.range)
         if let query = change.rows.query {
             QueryRecord.append(.evaluate(query, .elements, limit: nil), 2, to: &bytes)
@@ -24,11 +24,11 @@ enum RowRecord {
     }
 
     /// A comparison has only the `rows` of the result.
-    static func read(_ reader: WireReader) throws(DecodeError) -> MatchingWrite {
+    static func read(_ reader: WireReader) throws(DecodeError) -> RowsWrite {
         var reader = reader
         let start = reader.offset
         var range: KeyRange?
-        var change = MatchingWrite(MatchingRows(in: .all, matching: nil))
+        var change = RowsWrite(MatchingRows(in: .all, matching: nil))
         while let field = try reader.next() {
             switch field.number {
             case 1: range = try reader.range(field)

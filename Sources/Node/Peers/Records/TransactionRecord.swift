@@ -195,7 +195,7 @@ enum TransactionRecord {
         }
         let operations = transaction.then + transaction.otherwise
         if transaction.hasLoneOperation, operations.count > 1 || !transaction.comparisons.isEmpty,
-            transaction.isUndo || operations.contains(where: { $0.matchingWrite?.limit != nil })
+            transaction.isUndo || operations.contains(where: { $0.rowsWrite?.limit != nil })
         {
             throw DecodeError(expected: "an operation that is alone", offset: reader.offset)
         }
@@ -348,7 +348,7 @@ private struct OperationFields {
             return .insert(insert)
         case .putExpiring: return .putExpiring(Key(key), value, at: expiresAt)
         case .changeRows:
-            guard let change, change.matchingWrite?.rows.query != nil else {
+            guard let change, change.rowsWrite?.rows.query != nil else {
                 throw DecodeError(expected: "a condition", offset: start)
             }
             return change

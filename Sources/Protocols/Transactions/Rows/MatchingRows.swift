@@ -44,7 +44,7 @@ package struct MatchingRows: Hashable, Sendable {
 }
 
 /// Deletes or patches the matching rows, in the order of their keys.
-package struct MatchingWrite: Hashable, Sendable {
+package struct RowsWrite: Hashable, Sendable {
     package var rows: MatchingRows
     /// Without a patch, the rows are deleted.
     package var patch: Patch?
@@ -98,11 +98,11 @@ extension Transaction {
     /// The ranges and conditions of its comparisons and of both branches.
     package var searches: [MatchingRows] {
         guard has(.search) || comparesRanges else { return [] }
-        return comparisons.compactMap(\.rows) + (then + otherwise).compactMap(\.matchingWrite?.rows)
+        return comparisons.compactMap(\.rows) + (then + otherwise).compactMap(\.rowsWrite?.rows)
     }
 
     /// Its only operation, if that is a write by a condition with a limit.
-    package var limitedWrite: MatchingWrite? { has(.lone) ? then.first?.matchingWrite : nil }
+    package var limitedWrite: RowsWrite? { has(.lone) ? then.first?.rowsWrite : nil }
 
     /// Whether it may change more rows by a condition than an event loop should.
     package var changesManyRows: Bool {
@@ -118,7 +118,7 @@ extension Transaction {
 }
 
 extension Transaction.Operation {
-    package var matchingWrite: MatchingWrite? {
+    package var rowsWrite: RowsWrite? {
         if case .changeRows(let change) = self { change } else { nil }
     }
 }

@@ -25,7 +25,7 @@ extension Evaluation {
 
     /// The steps read the stored state, and `next` is a key. So no row is met twice, wherever its
     /// new value belongs in an index.
-    mutating func change(_ change: MatchingWrite) throws(Interruption) -> ChangedRows {
+    mutating func change(_ change: RowsWrite) throws(Interruption) -> ChangedRows {
         var result = ChangedRows()
         guard let query = change.rows.query else { throw .ruling(.unwanted) }
         let format: RowFormat = change.patch == nil && change.entryBytes == nil ? .keys : .entries
@@ -48,7 +48,7 @@ extension Evaluation {
 
     /// Returns false if an operation with a limit has to end before this row.
     private mutating func write(
-        _ row: MatchedRow, by change: MatchingWrite, into result: inout ChangedRows
+        _ row: MatchedRow, by change: RowsWrite, into result: inout ChangedRows
     ) throws(Interruption) -> Bool {
         try look()
         let mayEnd = change.limit != nil && result.count > 0

@@ -33,20 +33,20 @@ import Transactions
     }
 
     private func merge(_ condition: String, to text: String, limit: Int? = nil) throws
-        -> MatchingWrite
+        -> RowsWrite
     {
-        MatchingWrite(
+        RowsWrite(
             try rows(condition), patch: try Patch(.merge, IndexedRows.value(text)), limit: limit)
     }
 
-    private func commit(_ write: MatchingWrite) throws -> ChangedRows {
+    private func commit(_ write: RowsWrite) throws -> ChangedRows {
         guard case .rowsChanged(let changed) = try region.commit([.changeRows(write)]).results[0]
         else { throw StorageError.failed("the result of another operation") }
         return changed
     }
 
     /// Follows `rest` to the end, and returns the count of each request.
-    private func counts(of write: MatchingWrite) throws -> [Int] {
+    private func counts(of write: RowsWrite) throws -> [Int] {
         var (write, counts) = (write, [Int]())
         for _ in 0..<1_000 {
             let changed = try commit(write)
@@ -177,7 +177,7 @@ import Transactions
     @Test func writesOfRangesShareOneLimit() throws {
         try fill(Array(repeating: "a", count: 10))
         region.limits.keysPerRangeDelete = 9
-        let whole = Transaction(then: [.changeRows(MatchingWrite(try rows("a.eq.a")))])
+        let whole = Transaction(then: [.changeRows(RowsWrite(try rows("a.eq.a")))])
         #expect(try whole.decide(with: region.reader()) == .failed(.tooManyRows))
     }
 
