@@ -9,6 +9,9 @@ internal import QuerySyntax
 package final class IndexPlan {
     @exclusivity(unchecked) package private(set) var columns: [CellRanges] = []
     @exclusivity(unchecked) package private(set) var order: IndexOrder?
+    /// Which of the conditions on the list of the index it seeks by. A row has an entry for each
+    /// element, so no entry meets two of them, and each has a plan of its own.
+    package let element: Int
     /// The leading columns whose cells are listed. A walk seeks by them and by the next column,
     /// whereas later ones mostly filter.
     private var listedCount = 0
@@ -24,10 +27,11 @@ package final class IndexPlan {
 
     /// Returns nil if the query neither restricts nor sorts a column of the index.
     /// - Parameter alternative: the place of a condition of `where_any` that is taken as true.
-    package init?(_ query: Query, _ index: IndexColumns, alternative: Int? = nil) {
-        (self.query, self.index) = (query, index)
-        let conditions =
-            alternative.map { query.conditions + [query.alternatives[$0]] } ?? query.conditions
+    package init?(_ query: Query, _ index: IndexColumns, alternative: Int? = nil, element: Int = 0)
+    {
+        (self.query, self.index, self.element) = (query, index, element)
+        let conditions = query.conditions(with: alternative)
+        var elementCount = 0
         // An index seeks by its own conditions, because it has no other entries.
         (sought, lacking) = index.compare(with: conditions, of: query)
         used = sought
@@ -38,7 +42,11 @@ package final class IndexPlan {
             for (number, condition) in conditions.enumerated()
             where query.reads(condition.column, as: place, of: index) {
                 // A row has an entry for each element of its list, or else one for NULL.
-                if place == index.list, cells.isListed || condition.isWide { continue }
+                if place == index.list {
+                    guard !condition.isWide else { continue }
+                    elementCount += 1
+                    guard elementCount == element + 1 else { continue }
+                }
                 guard cells.restrict(by: condition) else { continue }
                 used |= 1 << number
                 guard place == listedCount, !condition.isWide else { continue }
@@ -130,13 +138,27 @@ extension Query {
 
     package var alternativeCount: Int { alternatives.count }
 
-    /// The keys of a condition `in` on `_key`, which serve a step better than any index.
+    /// The number of values that `IndexPlan.element` can have.
+    package func planCount(for index: IndexColumns, alternative: Int?) -> Int {
+        guard let list = index.list else { return 1 }
+        let all = conditions(with: alternative)
+        return max(1, all.count { !$0.isWide && reads($0.column, as: list, of: index) })
+    }
+
+    @inline(__always)
+    fileprivate func conditions(with alternative: Int?) -> [Condition] {
+        alternative.map { conditions + [alternatives[$0]] } ?? conditions
+    }
+
+    /// The keys of the shortest condition `in` on `_key`, which serve a step better than any index.
     package var listedKeys: [Key]? {
         guard restrictsKeys, scope.origin != nil, namedIndex == nil || !mayUseIndex else {
             return nil
         }
-        let list = conditions.first { $0.operation == .among && columns[$0.column].source == .key }
-        return list?.texts.map { Key($0) }
+        let lists = conditions.filter {
+            $0.operation == .among && columns[$0.column].source == .key
+        }
+        return lists.min { $0.texts.count < $1.texts.count }?.texts.map { Key($0) }
     }
 
     /// False only if it has no plan for the index. That is far cheaper to find out than a plan.

@@ -27,43 +27,29 @@ struct EntryWalk {
         case overtaken
     }
 
-    /// The state of one call of `pass`.
-    private struct Progress {
-        var wanted: WantedEntries
-        var rest: KeyRange
-        var replaced: ReplacedEntries
-        /// Whether it has met replaced entries, so that a known run is likely to follow.
-        var expectsRuns = false
-        var ending: Ending?
-        /// The last wanted entry, the number of earlier entries with the same cells and row, and
-        /// whether that row has had its candidate.
-        var last = Bytes()
-        var adjacentCount = 0
-        var isDecided = false
-        /// Backwards the newest entry of a row comes last, so its candidate waits for the next row.
-        var pending: Candidate?
-        /// Backwards: the cells and the row whose entries are too many to step over.
-        var crowded: Key?
-        /// Where the next wanted entry may stand, and the entries that may still be stepped over
-        /// before a seek.
-        var goal: Key?
-        var stepsLeft = 0
-    }
-
     var scan: QueryScan
     /// The first entry that is newer than the query, since this was last reset.
     var laterEntry: Key?
+    /// The candidates that it has proposed.
+    private(set) var candidateCount = 0
     private let reader: VersionReader
     /// No scan competes with an index that the query names, so its walk needs a limit of its own.
     private let isNamed: Bool
     private var (entriesMax, looksLeft) = (Int.max, Int.max)
     private var meter = ReadMeter()
+    /// During a search: the looks that it may spend without finding a run, and the step's
+    /// `extraLooks` at which they are spent.
+    private var patience: (looks: Int, end: Int)?
 
     /// The deleted entries that the engine passes in the time of a look, and in a first seek.
     private static let deletionsPerLook = 4 * Limits.costPerSeek
     private static let deletionsAtFirst = 1_024
     /// The unwanted entries in a row after which the walk seeks. They add a quarter to that seek.
-    private static let stepsBeforeSeek = Limits.costPerSeek / 4
+    static let stepsBeforeSeek = Limits.costPerSeek / 4
+    /// The candidates after which it asks for a known run: half of the shortest one.
+    private static let candidatesPerQuestion = 8
+    /// The looks that a replaced row may cost a search: its point read, and the seeks of a crowd.
+    private static let looksPerReplacedRow = 4
 
     init(isNamed: Bool, beside scan: QueryScan, by reader: VersionReader) {
         (self.isNamed, self.scan, self.reader) = (isNamed, scan, reader)
@@ -83,15 +69,20 @@ struct EntryWalk {
     ) throws(Interruption) -> Ending {
         var walk = Progress(
             wanted: wanted, rest: wanted.span.intersection(KeyRange(start: start)),
-            replaced: ReplacedEntries(in: wanted.isReverse ? nil : reader.view, at: reader.version))
+            replaced: ReplacedEntries(
+                in: reader.view, at: reader.version, isReverse: wanted.isReverse))
         var deletionsMax = isNamed ? nil : Self.deletionsAtFirst
         var hasSought = false
         while !walk.rest.isEmpty, walk.ending == nil {
-            if let end = walk.replaced.skip(from: walk.rest.start) {
+            if !wanted.isReverse, let end = walk.replaced.skip(from: walk.rest.start) {
                 (walk.rest.start, walk.expectsRuns) = (end, true)
+            } else if wanted.isReverse, walk.pending == nil, let end = walk.rest.end,
+                let start = walk.replaced.skip(from: end)
+            {
+                (walk.rest.end, walk.expectsRuns) = (start, true)
             }
             guard !walk.rest.isEmpty else { break }
-            guard try look() else { return .overtaken }
+            guard try look() else { return abandon(&walk) }
             hasSought = true
             let outcome = try seek(walk.rest, reverse: wanted.isReverse, deletionsMax) {
                 (own, key, record) throws(Interruption) in
@@ -101,17 +92,47 @@ struct EntryWalk {
             // History: (1) the cleanup deletes the entries of a queue's finished jobs, (2) until a
             // compaction, each seek passes all those deletions, (3) the scan never gets its turn.
             if outcome == .notCached, let passed = deletionsMax {
-                guard try scan.pay(looks: passed / Self.deletionsPerLook) else { return .overtaken }
+                let looks = passed / Self.deletionsPerLook
+                guard try scan.pay(looks: looks) else { return abandon(&walk) }
                 walk.replaced.pass(cost: passed)
                 deletionsMax = 2 * passed
             }
-            guard try resume(&walk) else { return .overtaken }
+            guard try resume(&walk) else { return abandon(&walk) }
         }
         if walk.ending == nil { try decidePending(&walk, visit) }
-        if walk.ending == nil, let end = walk.rest.end {
+        if walk.ending == nil || wanted.isReverse, let end = walk.rest.end {
             walk.replaced.end(at: end, savesSeek: wanted.areAllOdd && hasSought)
         }
         return walk.ending ?? .complete
+    }
+
+    /// Reports the runs among the entries. Returns false if the credit is spent.
+    /// - Parameter looks: the work after which it ends, counted from the last run.
+    mutating func search(_ wanted: WantedEntries, patience looks: Int) throws(Interruption) -> Bool
+    {
+        allow(looks: nil)
+        patience = (looks, scan.progress.extraLooks + looks)
+        defer { patience = nil }
+        let ending = try pass(wanted) { (candidate, scan) throws(Interruption) in
+            try scan.isReplaced(candidate).map { $0 ? .replaced : .taken } ?? .refused
+        }
+        if case .overtaken = ending { return false }
+        return true
+    }
+
+    /// Whether a search goes on. A run that is still too short may become long enough.
+    private mutating func isPatient(in run: ReplacedEntries) -> Bool {
+        guard let looks = patience?.looks else { return true }
+        let spent = scan.progress.extraLooks
+        if run.isLong { patience?.end = spent + looks + Self.looksPerReplacedRow }
+        let grace = Self.looksPerReplacedRow * (run.cost / Limits.costPerSeek)
+        return spent - grace <= patience?.end ?? .max
+    }
+
+    /// Keeps the run of a walk that is overtaken between two seeks.
+    private func abandon(_ walk: inout Progress) -> Ending {
+        walk.replaced.end(at: Key(walk.last))
+        return .overtaken
     }
 
     /// Every query evaluates the odd rows, because they may belong to its result, or fail it. Most
@@ -142,12 +163,18 @@ struct EntryWalk {
     private mutating func resume(_ walk: inout Progress) throws(Interruption) -> Bool {
         let crowded = walk.crowded.take()
         if let crowded {
-            guard try look() else { return false }
-            let start = VersionedSpace.key(crowded.bytes, at: reader.version)
-            let visible = KeyRange(start: start, end: crowded.prefixSuccessor)
-            _ = try seek(visible, reverse: false, nil) { (_, key, record) throws(Interruption) in
-                walk.pending = try walk.wanted.choice.candidate(key, record)
-                return .stop
+            // The second seek is needed only behind entries that are newer than the query.
+            for start in [crowded, VersionedSpace.key(crowded.bytes, at: reader.version)] {
+                guard try look() else { return false }
+                let entries = KeyRange(start: start, end: crowded.prefixSuccessor)
+                walk.pending = nil
+                _ = try seek(entries, reverse: false, nil) {
+                    (_, key, record) throws(Interruption) in
+                    walk.pending = try walk.wanted.choice.candidate(key, record)
+                    return .stop
+                }
+                guard let newest = walk.pending, newest.version > reader.version else { break }
+                walk.replaced.end(at: crowded)
             }
         }
         let goal = crowded ?? walk.goal.take()
@@ -201,23 +228,18 @@ struct EntryWalk {
             return true
         }
         for _ in 0..<looks where try !look() { return end(&walk, before: key, as: .overtaken) }
-        if let goal = walk.goal {
-            let isBelow = goal.bytes.withUnsafeBytes { compareBytes(key, $0) < 0 }
-            walk.stepsLeft -= 1
-            guard isBelow == walk.wanted.isReverse else {
-                return walk.stepsLeft > 0 ? .more : .stop
-            }
-            walk.goal = nil
-        }
+        if walk.goal != nil, !walk.hasReachedGoal(key) { return walk.stepsLeft > 0 ? .more : .stop }
         let shared = UnsafeRawBufferPointer(rebasing: key.dropLast(VersionGroup.orderCount))
         if walk.last.prefix(shared.count).withUnsafeBytes({ compareBytes($0, shared) == 0 }) {
             walk.adjacentCount += 1
         } else {
             try decidePending(&walk, visit)
             guard walk.ending == nil else { return .stop }
-            guard entryCount <= entriesMax, looksLeft >= 0 else {
-                return end(&walk, before: key, as: .paused(entry: Key(Bytes(key))))
-            }
+            // The pending row may have led into a known run.
+            if walk.goal != nil, !walk.hasReachedGoal(key) { return .more }
+            guard entryCount <= entriesMax, looksLeft >= 0,
+                patience == nil || isPatient(in: walk.replaced)
+            else { return end(&walk, before: key, as: .paused(entry: Key(Bytes(key)))) }
             guard walk.wanted.contains(key) else { return leave(key, &walk) }
             (walk.adjacentCount, walk.isDecided) = (0, false)
         }
@@ -242,11 +264,9 @@ struct EntryWalk {
         _ candidate: Candidate, _ key: UnsafeRawBufferPointer, _ walk: inout Progress,
         _ visit: Visitor
     ) throws(Interruption) -> ScanStep {
-        if walk.expectsRuns, let end = walk.replaced.skip(from: Key(Bytes(key))) {
-            (walk.goal, walk.stepsLeft) = (end, Self.stepsBeforeSeek)
-            return .more
-        }
+        if mayMeetRun(walk), walk.skipsRun(from: Key(Bytes(key))) { return .more }
         walk.isDecided = true
+        candidateCount += 1
         switch try visit(candidate, &scan) {
         case .taken: walk.replaced.end(at: Key(Bytes(key)))
         case .narrows(let window):
@@ -268,12 +288,26 @@ struct EntryWalk {
         throws(Interruption)
     {
         guard let candidate = walk.pending.take() else { return }
+        candidateCount += 1
         switch try visit(candidate, &scan) {
-        case .taken, .replaced: break
-        case .narrows(let window): walk.wanted.narrow(to: window)
+        case .replaced:
+            walk.replaced.pass(cost: Limits.costPerSeek + walk.adjacentCount)
+            walk.expectsRuns = true
+        case .taken: walk.replaced.end(at: Key(walk.last))
+        case .narrows(let window):
+            walk.replaced.end(at: Key(walk.last))
+            walk.wanted.narrow(to: window)
         case .refused: walk.ending = .paused(entry: Key(walk.last))
         case .suffices: walk.ending = .complete
         }
+        guard walk.ending == nil, mayMeetRun(walk) else { return }
+        _ = walk.skipsRun(from: Key(Bytes(walk.last.dropLast(VersionGroup.orderCount))))
+    }
+
+    /// A walk that only collects candidates meets no replaced one, so it also asks now and then.
+    @inline(__always)
+    private func mayMeetRun(_ walk: borrowing Progress) -> Bool {
+        walk.expectsRuns || (candidateCount + 1).isMultiple(of: Self.candidatesPerQuestion)
     }
 
     /// Heads for the next wanted entry.

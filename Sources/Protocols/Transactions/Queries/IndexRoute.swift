@@ -22,6 +22,7 @@ final class IndexChoice {
     /// for each section. Returns nil if entries are missing, or if another choice has them all.
     fileprivate func covering(_ range: KeyRange, among all: [IndexChoice]) -> [IndexChoice]? {
         if section.serves(range) { return [self] }
+        let all = all.filter { $0.plan.element == plan.element }
         guard section.keys.covers(range),
             let pieces = all.map(\.section).pieces(of: section.definition.id, serving: range),
             pieces.count > 1
@@ -98,6 +99,8 @@ struct IndexRoute {
     var isDoubtful: Bool { choices[0].plan.isDoubtful }
     var isListed: Bool { choices.allSatisfy { $0.plan.isListed } }
     var isOrdered: Bool { choices.contains { $0.plan.order != nil } }
+    /// Whether a step collects its candidates in the order of their keys, a batch at a time.
+    var hasKeyOrder: Bool { isListed && !isOrdered }
     /// Its plan, unless it has several.
     var plan: IndexPlan? { choices.count == 1 ? choices[0].plan : nil }
 
@@ -150,11 +153,10 @@ struct IndexRoute {
             routes.insert(
                 IndexRoute(choices: union.flatMap(\.self)), at: routes.count { !$0.isDoubtful })
         }
-        // A step that continues at a position must find the same route again.
-        return named == nil ? routes : Array(routes.prefix(1))
+        return routes
     }
 
-    /// The sections that fit a query, in the order of their ranks.
+    /// The plans of the sections that fit a query, in the order of their ranks.
     private static func choices(
         among sections: [IndexSection], for query: Query, alternative: Int? = nil
     ) -> [IndexChoice] {
@@ -162,12 +164,17 @@ struct IndexRoute {
         var fitting: [IndexChoice] = []
         for place in sections.indices {
             let columns = sections[place].definition.columns
-            guard query.mentionsColumn(of: columns),
-                let plan = IndexPlan(query, columns, alternative: alternative),
-                case let section = sections[place],
-                IndexChoice.obstacle(of: plan, in: section, to: request, isNamed: isNamed) == nil
-            else { continue }
-            fitting.append(IndexChoice(section: section, plan: plan, origin: request.start))
+            guard query.mentionsColumn(of: columns) else { continue }
+            for element in 0..<query.planCount(for: columns, alternative: alternative) {
+                guard
+                    let plan = IndexPlan(
+                        query, columns, alternative: alternative, element: element),
+                    case let section = sections[place],
+                    IndexChoice.obstacle(of: plan, in: section, to: request, isNamed: isNamed)
+                        == nil
+                else { continue }
+                fitting.append(IndexChoice(section: section, plan: plan, origin: request.start))
+            }
         }
         fitting.sort {
             $0.plan.rank == $1.plan.rank

@@ -34,8 +34,10 @@ extension IndexedStep {
         _ limit: Int, through route: IndexRoute, budget: Int?, asPage: Bool = false
     ) throws(Interruption) -> QueryResult? {
         let section = route.choices[0].section
+        // The step that continues at a position must find the same route again.
         let hasPositions =
-            query.namedIndex != nil && route.plan.map { $0.order?.isBackwards != true } == true
+            query.namedIndex != nil && budget == nil && route.choices[0] === routes[0].choices[0]
+            && route.plan.map { $0.order?.isBackwards != true } == true
         guard let start = IndexPosition(query.scope.position, in: section),
             hasPositions || query.scope.position == nil
         else { return .lostPosition }

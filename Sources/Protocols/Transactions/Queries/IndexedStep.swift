@@ -14,7 +14,9 @@ struct IndexedStep {
     let range: KeyRange
     let reader: VersionReader
     var walk: EntryWalk
-    private var routes: [IndexRoute]
+    private(set) var routes: [IndexRoute]
+    /// The route whose batch has covered the most keys in the last round.
+    private var leader: IndexRoute?
 
     /// The memory of a remembered row, besides the bytes of its key.
     static let bytesPerRow = 48
@@ -27,6 +29,8 @@ struct IndexedStep {
         (self.routes, self.reader) = (routes, reader)
         // The short read has tried them.
         if query.scope.paused != nil { self.routes.removeAll(where: \.isDoubtful) }
+        // A position is one among the entries of the first route.
+        if query.scope.position != nil { self.routes = Array(self.routes.prefix(1)) }
         let steps = query.isGrouped || query.isSorted ? Limits.stepsBesideIndex : 1
         walk = EntryWalk(
             isNamed: query.namedIndex != nil,
@@ -57,13 +61,25 @@ struct IndexedStep {
         } else if query.scope.position != nil {
             return .lostPosition
         }
+        if query.scope.paused != nil || !query.stopsAtLimit { try searchAhead() }
         if let result = try race() { return result }
-        guard let route = routes.first, !isOvertaken else { return try walk.scan.finish() }
+        guard let route = leader ?? routes.first, !isOvertaken else { return try finish() }
         guard Self.reads(route, inOrderFor: query) else {
             return try readInKeyOrder(through: route)
         }
         if let result = try readInIndexOrder(through: route, budget: nil) { return result }
-        return try walk.scan.finish()
+        return try finish()
+    }
+
+    /// Lets the scan finish the step. A pause hands over the work so far, so it comes last.
+    private mutating func finish() throws(Interruption) -> QueryResult {
+        guard !reader.limits.isShortRead else {
+            try searchBehind()
+            return try walk.scan.finish()
+        }
+        let result = try walk.scan.finish()
+        try searchBehind()
+        return result
     }
 
     /// A named index may have more candidates than a step can sort by their keys.
@@ -74,11 +90,15 @@ struct IndexedStep {
 
     // MARK: Rivals
 
-    /// Returns the answer, or leaves the route that has to find the rest first in `routes`.
+    /// Returns the answer, or leaves the rest to the `leader`, or else to the first route.
     private mutating func race() throws(Interruption) -> QueryResult? {
         var budget = firstBatch
         if routes.contains(where: \.isOrdered) {
             budget = max(budget, 2 * min(wantedCount, Limits.candidatesPerRound.upperBound / 2))
+        } else if routes.count > 1, budget >= Limits.candidatesAtFirst * Limits.roundFactor,
+            let result = try round(budget: Limits.candidatesAtFirst)
+        {
+            return result
         }
         while routes.count > 1 || routes.first?.isDoubtful == true, !isOvertaken {
             if let result = try round(budget: budget) { return result }
@@ -112,6 +132,7 @@ struct IndexedStep {
             return try readInIndexOrder(through: best.route, budget: nil)
         }
         try read(best)
+        leader = query.stopsAtLimit && !best.route.isDoubtful ? best.route : nil
         return nil
     }
 
@@ -198,11 +219,12 @@ struct IndexedStep {
         repeat {
             let allowed = route.isListed ? count : reader.limits.versionsPerQueryStep
             guard let batch = try collect(through: route, count: allowed, isRival: false) else {
-                return try walk.scan.finish()
+                return try finish()
             }
             try read(batch)
             count = min(count * Limits.roundFactor, countMax)
         } while !walk.scan.hasEnded && walk.entryCount < reader.limits.versionsPerQueryStep
+        try searchBehind(foundCount: walk.scan.matchedCount)
         var result = walk.scan.isOverdue ? try walk.scan.finish() : walk.scan.result
         if result.page.rowCount > 0 { result.uniqueIndex = route.uniqueIndex?.rawValue }
         return result

@@ -1,5 +1,6 @@
 /// What an index may cost a query. The unit of *cost* is one record that an iterator passes.
 internal import Base
+internal import Storage
 
 extension Limits {
     /// The cost of a look: a seek or a point read.
@@ -23,6 +24,13 @@ extension Limits {
     static let doubtfulCandidates = 512
     /// The candidates for which no other index is tried, because that would cost as much.
     static let candidatesUnrivalled = 4
+    /// The same for a first round before a large page, in which a rare condition ends the race.
+    static let candidatesAtFirst = 64
+    /// The candidates without a row of the result after which a step searches for replaced ones. A
+    /// run of half as many is worth remembering.
+    static let candidatesBeforeSearch = 2 * recordsPerDeletedRun / costPerSeek
+    /// For this many looks of a step, that search may add one without finding a run.
+    static let looksPerVainLook = 16
     /// Bytes of the keys that a step remembers from an index.
     static let candidateBytes = 4 << 20
     /// Bytes of `HeldRows` from which on a scan evaluates them. One slice may add to them.

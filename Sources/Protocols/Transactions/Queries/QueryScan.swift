@@ -28,6 +28,10 @@ struct QueryScan {
     /// Whether the `RowFloor` of earlier steps may give credit. A step that ranks groups may end
     /// before the floor, whose rows would then earn credit twice.
     private let mayRecall: Bool
+    /// The rows that it has read, once a search for replaced entries may follow.
+    private var seen: SeenVersions?
+    /// During that search: whether it may advance the scan, and its most `extraLooks` in the end.
+    private var search: (isAhead: Bool, looksMax: Int)?
 
     /// The rows that one seek passes in search of further candidates.
     private static let windows = 2 * Limits.costPerSeek...64 * Limits.costPerSeek
@@ -60,6 +64,8 @@ struct QueryScan {
     var rest: KeyRange { progress.rest }
     var isReverse: Bool { evaluation.isReverse }
     var firstMatch: Key? { evaluation.firstMatch }
+    var matchedCount: Int { evaluation.matchedCount }
+    var spentLooks: Int { progress.sharedCost / Limits.costPerSeek + progress.extraLooks }
     var hasEnded: Bool { held == nil && !canAdvance }
     private var canAdvance: Bool { !isStopped && costLeft > 0 && !rest.isEmpty }
 
@@ -90,10 +96,7 @@ struct QueryScan {
     // MARK: Short reads
 
     /// Whether the step has to `pause`.
-    var isOverdue: Bool {
-        let looks = progress.sharedCost / Limits.costPerSeek + progress.extraLooks
-        return reader.limits.isShortRead && looks > Limits.looksOfShortQueryStep
-    }
+    var isOverdue: Bool { reader.limits.isShortRead && spentLooks > Limits.looksOfShortQueryStep }
 
     private mutating func pause() -> QueryResult {
         // The read that continues the step is charged the fixed work of a read again.
@@ -116,11 +119,15 @@ struct QueryScan {
     /// The looks that may be spent. The one seek of a plain scan is kept in reserve besides.
     private var credit: Int {
         guard let freeLooks else { return Int(Int32.max) }
-        // A scan earns nothing below the floor, so one more seek has to be left for it.
-        let floor = (knownRows ?? 0) - Limits.costPerSeek
-        let known = max(progress.sharedCost, floor) / Limits.costPerSeek
-        return freeLooks + known - max(0, known - Limits.looksDoubled) / 4 - progress.extraLooks
+        return freeLooks + knownLooks - withheldLooks - progress.extraLooks
     }
+
+    /// The least work of a plain scan. It earns nothing below the floor, so one more seek has to be
+    /// left for it.
+    private var knownLooks: Int {
+        max(progress.sharedCost, (knownRows ?? 0) - Limits.costPerSeek) / Limits.costPerSeek
+    }
+    private var withheldLooks: Int { max(0, knownLooks - Limits.looksDoubled) / 4 }
 
     /// All work of the step, if it ends now and another step has to begin again.
     var lostLooks: Int { progress.extraLooks + lostScanLooks }
@@ -148,6 +155,7 @@ struct QueryScan {
 
     /// Pays for work in an index. Returns false if the step has to `finish` instead.
     mutating func pay(looks: Int) throws(Interruption) -> Bool {
+        guard search == nil else { return try payForSearch(looks: looks) }
         while credit < looks, !hasEnded, !isOverdue { try earn() }
         guard !hasEnded, !isOverdue else { return false }
         progress.extraLooks += looks
@@ -161,6 +169,7 @@ struct QueryScan {
         let rows = belowFloor + max(least, progress.sharedCost / 8)
         if !canAdvance || held?.isFull == true || rows > Self.heldSlices.upperBound { release() }
         guard canAdvance else { return }
+        rememberRows()
         let records = min(max(rows, Self.sliceRecordsMin), costLeft)
         let before = evaluation.excludedCount
         var kept = held.take()
@@ -171,6 +180,52 @@ struct QueryScan {
         progress.excludedCount += evaluation.excludedCount - before
         // The reserve has paid for the last seek.
         if !canAdvance { progress.extraLooks -= 1 }
+    }
+
+    // MARK: The search for replaced entries
+
+    private mutating func rememberRows() { seen = seen ?? SeenVersions(isReverse: isReverse) }
+
+    /// The keys that the step has read or skipped.
+    var passedKeys: KeyRange {
+        let unread = seen?.spans.last.map { rest.rest(after: $0, reverse: isReverse) } ?? rest
+        return unread.isEmpty ? range : range.rest(after: unread, reverse: !isReverse)
+    }
+
+    /// A named index needs no credit, so its search may double the work of the step.
+    mutating func beginSearch(isAhead: Bool) {
+        rememberRows()
+        search = (isAhead, freeLooks == nil ? progress.extraLooks + spentLooks : .max)
+    }
+
+    mutating func endSearch() { search = nil }
+
+    /// The search also gets most of the withheld credit, because later steps do not repeat it.
+    private mutating func payForSearch(looks: Int) throws(Interruption) -> Bool {
+        guard let search, progress.extraLooks < search.looksMax else { return false }
+        while search.isAhead, credit < looks, !hasEnded, !isOverdue { try earn() }
+        guard !search.isAhead || !isOverdue, credit + withheldLooks * 7 / 8 >= looks
+        else { return false }
+        progress.extraLooks += looks
+        return true
+    }
+
+    /// Returns nil if the search has no credit to find that out.
+    mutating func isReplaced(_ candidate: Candidate) throws(Interruption) -> Bool? {
+        guard let seen, let search else { return nil }
+        // Point reads leave three quarters of the credit for the rows that the scan will pass.
+        let reserve = 3 * max(0, seen.readCount - Limits.candidatesBeforeSearch)
+        while search.isAhead, credit <= reserve, !hasEnded, !isOverdue {
+            if let known = seen.isReplaced(candidate) { return known }
+            try earn()
+        }
+        if let known = seen.isReplaced(candidate) { return known }
+        guard try payForSearch(looks: 1) else { return nil }
+        // No value has the version zero, so the row is not evaluated.
+        let row = Candidate(row: candidate.row, version: .zero)
+        let reading = try reader.evaluate(row, in: &evaluation)
+        progress.extraLooks += reading.looks - 1
+        return seen.note(reading.visible, of: candidate)
     }
 
     // MARK: Candidates in the order of an index
@@ -214,6 +269,7 @@ struct QueryScan {
         release()
         var left = Candidate.ascending(candidates, within: next.intersection(rest))[...]
         if isReverse { left.reverse() }
+        if candidates.count >= Limits.candidatesBeforeSearch { rememberRows() }
         // No scan follows the last candidates of a step, so they may use its seek.
         let reserve = next.covers(rest) ? 1 : 0
         if reserve > 0, left.count > credit,
@@ -254,6 +310,7 @@ struct QueryScan {
 
     private mutating func read(_ candidate: Candidate) throws(Interruption) {
         let reading = try reader.evaluate(candidate, in: &evaluation)
+        seen?.note(reading.visible, of: candidate)
         // A scan would read the value too.
         progress.extraLooks += 1
         progress.sharedCost += (reading.looks - 1) * Limits.costPerSeek
@@ -289,10 +346,10 @@ struct QueryScan {
         _ span: KeyRange, rows: Int, records: Int,
         evaluating isChosen: (UnsafeRawBufferPointer, VersionReader.Entry) -> Bool
     ) throws(Interruption) -> Int {
-        let (reader, isReverse) = (reader, isReverse)
+        let (reader, isReverse, seen) = (reader, isReverse, seen)
         var budget = VersionReader.Budget(versionCount: records)
         var (rowCost, sizeCost) = (0, 0)
-        var unread: Key?
+        var (unread, stoppedAt) = (Key?.none, Key?.none)
         let ending: VersionReader.Ending
         do throws(StorageError) {
             ending = try reader.scan(span, reverse: isReverse, within: &budget) { key, entry in
@@ -301,6 +358,7 @@ struct QueryScan {
                     return .stop
                 }
                 rowCost &+= 1
+                seen?.add(key, at: entry.version)
                 if entry.value.count >= Limits.bytesPerCost {
                     rowCost += entry.value.count / Limits.bytesPerCost
                     sizeCost += entry.value.count / Limits.bytesPerCost
@@ -310,6 +368,7 @@ struct QueryScan {
                     !evaluation.add(key, entry)
                 else { return .more }
                 isStopped = true
+                if seen != nil { stoppedAt = Key(Bytes(key)) }
                 return .stop
             }
         } catch {
@@ -323,6 +382,7 @@ struct QueryScan {
         progress.passedRows += rowCost - sizeCost
         progress.sharedCost += cost
         progress.extraLooks += 1
+        seen?.endSpan(span, before: stoppedAt ?? next)
         guard !isStopped else { return cost }
         if let next { progress.rest = keys(from: next) } else { skip(span) }
         return cost
@@ -335,7 +395,6 @@ struct QueryScan {
 
     /// Continues behind these keys.
     private mutating func skip(_ keys: KeyRange) {
-        let behind = isReverse ? KeyRange(end: keys.start) : keys.end.map { KeyRange(start: $0) }
-        progress.rest = rest.intersection(behind ?? KeyRange(end: .least))
+        progress.rest = rest.rest(after: keys, reverse: isReverse)
     }
 }
