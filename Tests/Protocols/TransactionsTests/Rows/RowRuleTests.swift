@@ -174,6 +174,15 @@ import Transactions
         }
     }
 
+    /// Other stores have counted deletions towards a limit, and so found no row or failed.
+    @Test func deletedRowsCountTowardsNoLimit() throws {
+        try fill(Array(repeating: "new", count: 100))
+        try region.commit([.deleteRange(KeyRange(start: key(0), end: key(94)), dryRun: false)])
+        region.limits.rowsPerConditions = 6
+        #expect(try holds("a.eq.none") == true)
+        #expect(try counts(of: merge("a.eq.new", to: "taken", limit: 3)) == [3, 3])
+    }
+
     @Test func writesOfRangesShareOneLimit() throws {
         try fill(Array(repeating: "a", count: 10))
         region.limits.keysPerRangeDelete = 9
