@@ -73,6 +73,7 @@ package struct RuleLimits: Hashable, Sendable {
     package var answerBytes = Limits.batchAnswerBytes
     package var versionsPerQueryStep = Limits.versionsPerQueryStep
     package var rowsPerConditions = Limits.rowsPerConditions
+    package var recordsPerRowsWrite = Limits.recordsPerRowsWrite
     package var keptIntentBytes = Limits.keptIntentBytes
     package var keysPerUndo = Limits.keysPerUndo
     package var keysForGapSearch = Limits.keysForGapSearch

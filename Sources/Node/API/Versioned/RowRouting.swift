@@ -143,9 +143,10 @@ extension Problem {
         .requestTooLarge,
         "The conditions of this transaction examine more than \(Limits.rowsPerConditions) rows in "
             + "one region, or its ranges change more than \(Limits.keysPerRangeDelete) keys or "
-            + "\(Limits.keyBytesPerRangeDelete) bytes of keys there. Nothing was written. Give a "
-            + "write a limit and follow next, declare an index for the condition, or narrow the "
-            + "bounds.",
+            + "\(Limits.keyBytesPerRangeDelete) bytes of keys there, or "
+            + "\(Limits.recordsPerRowsWrite) keys, expiries and index entries together. Nothing "
+            + "was written. Give a write a limit and follow next, declare an index for the "
+            + "condition, or narrow the bounds.",
         limit: Limits.rowsPerConditions)
 
     /// The same problem for fields that are members of the object at this pointer.

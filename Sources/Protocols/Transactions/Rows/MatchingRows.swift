@@ -11,6 +11,9 @@ internal import QuerySyntax
 extension Limits {
     /// Rows that the conditions of a transaction examine in one region, while other writes wait.
     package static let rowsPerConditions = 100_000
+    /// Versions, expiry records and index entries that a transaction with a write by a condition
+    /// stores in one region. Each event loop that applies so many is busy for about 50 ms.
+    package static let recordsPerRowsWrite = 2 * keysPerRangeDelete
     /// Maximum `limit` of a write by a condition: as many rows as a batch has operations.
     package static let rowsPerChange = 10_000
     /// Comparisons of ranges and writes by a condition in one transaction. Each plans a query, and

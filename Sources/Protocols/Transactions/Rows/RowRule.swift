@@ -126,6 +126,16 @@ extension Transaction {
     }
 }
 
+extension PendingWrites {
+    /// The versions, expiry records and index entries of a decision that is not encoded yet.
+    var recordCount: Int {
+        let expiring = values.count {
+            if case .put(_, let end) = $0 { end != .never } else { false }
+        }
+        return count + expiring + (entries.map { $0.plain.count + $0.unique.count } ?? 0)
+    }
+}
+
 extension Key {
     /// The same position among all legal keys, short enough for the bounds of a request.
     fileprivate var asBound: Key? {

@@ -100,6 +100,9 @@ extension Transaction {
                 try evaluation.addEntries(in: sections)
                 if sections.hasUnique { try evaluation.claimCells(in: sections) }
             }
+            if has(.search), evaluation.writes.recordCount > reader.limits.recordsPerRowsWrite {
+                throw .ruling(.failed(.tooManyRows))
+            }
             return .decided(
                 TransactionDecision(
                     mismatch: mismatch, results: evaluation.results, writes: evaluation.writes,

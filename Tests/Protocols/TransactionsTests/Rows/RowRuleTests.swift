@@ -183,6 +183,14 @@ import Transactions
         #expect(try counts(of: merge("a.eq.new", to: "taken", limit: 3)) == [3, 3])
     }
 
+    @Test func expiriesAndIndexEntriesCountAsRecords() throws {
+        try fill(Array(repeating: "a", count: 10), indexed: true, for: 5)
+        region.limits.recordsPerRowsWrite = 29
+        let whole = Transaction(then: [.changeRows(try merge("a.eq.a", to: "b"))])
+        #expect(try whole.decide(with: region.reader()) == .failed(.tooManyRows))
+        #expect(try counts(of: merge("a.eq.a", to: "b", limit: 10)) == [5, 5])
+    }
+
     @Test func writesOfRangesShareOneLimit() throws {
         try fill(Array(repeating: "a", count: 10))
         region.limits.keysPerRangeDelete = 9

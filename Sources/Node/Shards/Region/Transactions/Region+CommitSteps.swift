@@ -104,7 +104,8 @@ extension Region {
         recordBound(for: time.issuePresent(at: now.wall))
         traceLocks(of: prewrite.work, at: nil)
         let work = shard.noteWritten(
-            keys: prewrite.work.then.count, byteCount: decision.batch.byteCount)
+            keys: max(prewrite.work.then.count, decision.cost.keys),
+            byteCount: decision.batch.byteCount)
         weigh(command, work: work, isReplicated: true)
     }
 
