@@ -33,6 +33,7 @@ PARTS = {
     "builds": ("bench/builds.py", 2),
     "ycsb": ("bench/ycsb.py", 40),
     "indexes": ("bench/indexes.py", 40),
+    "conditions": ("bench/conditions.py", 60),
     "across": ("bench/across.py", 45),
     "idempotency": ("bench/idempotency.py", 6),
     "merges": ("bench/merges.py", 40),

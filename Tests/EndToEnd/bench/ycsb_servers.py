@@ -3,9 +3,9 @@ import hashlib
 import os
 import re
 import subprocess
+import time
 from pathlib import Path
 
-import cluster
 import peers
 from harness import PROGRAM, WAIT_SECONDS, Node, require, until
 
@@ -24,7 +24,8 @@ class Database(peers.Server):
         return hashlib.sha256(Path(peers.find(cls.programs[0])).read_bytes()).hexdigest()
 
     def cpu_seconds(self) -> float:
-        return cluster.processor_seconds(self.processes[0])
+        # The clock of the process, as in `Node.cpu_seconds`. /proc counts only in 10 ms.
+        return time.clock_gettime(~self.processes[0].pid << 3 | 2)
 
     def has_jobs(self) -> bool:
         """Whether the server reports background work, which may wait for the disk or a core."""

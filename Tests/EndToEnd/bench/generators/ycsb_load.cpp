@@ -5,7 +5,12 @@
 //   ycsb_load SERVER mix port=N rows=N connections=N seconds=N round=N [update|insert|scan=N]...
 //   ycsb_load SERVER index port=N rows=N connections=1
 //   ycsb_load SERVER lookup|page|update port=N rows=N connections=N seconds=N round=N
+//   ycsb_load SERVER fill port=N rows=N connections=N states=N [only=N to=N]
+//   ycsb_load SERVER state-index port=N rows=N connections=1
+//   ycsb_load SERVER take|patch|delete port=N rows=N connections=N changes=N from=N [to=N]
 //
+// With `states`, the rows get the states from 0 on in turn. `only` writes those of one such state
+// again, and gives them the state `to`. A run with `changes` must change so many rows.
 // The shares of a mix are percentages, and the rest are reads. Each run on the same data needs a
 // new round, from 1 on. The result is one line of JSON.
 #include "ycsb_protocols.h"
@@ -20,6 +25,7 @@
 #include <optional>
 #include <sys/epoll.h>
 #include <unistd.h>
+#include <unordered_set>
 #include <utility>
 
 namespace {
@@ -36,6 +42,8 @@ struct Operation {
     int rowsRead = 0;
     // Absent if the rows are not in the order of their ids.
     std::optional<uint64_t> firstId = {};
+    // Replaces the check of the rows that are read.
+    std::function<bool(const std::string &response)> accepts = {};
 };
 
 // Returns the next operation, or nothing at the end of the run.
@@ -127,7 +135,7 @@ bool receive(Connection &connection, const Protocol &protocol) {
     if (!protocol.isComplete(response)) return false;
     auto &operation = connection.operation;
     if (!protocol.isSuccess(response, operation.rowsWritten) ||
-        !hasExpectedRows(response, operation)) {
+        !(operation.accepts ? operation.accepts(response) : hasExpectedRows(response, operation))) {
         fail("wrong response to " + operation.request.substr(0, 120) + ": " + response);
     }
     return true;
@@ -167,10 +175,15 @@ std::string fill(const Protocol &protocol) {
     for (size_t row = 0; row < ids.size(); row++) ids[row] = scramble(row);
     std::sort(ids.begin(), ids.end());
     Random random(0);
-    auto next = ids.begin();
+    const uint64_t states = options["states"];
+    const bool isPartial = states > 0 && options.count("only");
+    size_t next = isPartial ? options["only"] : 0;
     return run(protocol, [&]() -> std::optional<Operation> {
         std::vector<Row> rows;
-        while (next != ids.end() && rows.size() < rowsPerFill) rows.emplace_back(*next++, random);
+        for (; next < ids.size() && rows.size() < rowsPerFill; next += isPartial ? states : 1) {
+            auto state = states == 0 ? "" : stateName(isPartial ? options["to"] : next % states);
+            rows.emplace_back(ids[next], random, state);
+        }
         if (rows.empty()) return {};
         return Operation{protocol.insert(rows), int(rows.size())};
     });
@@ -204,8 +217,7 @@ std::string mix(const Protocol &protocol) {
     });
 }
 
-std::string createIndexes(const Protocol &protocol) {
-    auto requests = protocol.createIndexes();
+std::string createIndexes(const Protocol &protocol, const std::vector<std::string> &requests) {
     auto next = requests.begin();
     return run(protocol, [&]() -> std::optional<Operation> {
         if (next == requests.end()) return {};
@@ -228,9 +240,53 @@ std::string repeat(const Protocol &protocol, const std::string &kind) {
     });
 }
 
+// Each connection is a worker. No job may be taken twice, and the queue must not run empty.
+std::string takeJobs(const Protocol &protocol, const Change &change) {
+    std::unordered_set<std::string> taken;
+    uint64_t begun = 0;
+    // Where the worker that has just got a response without a job continues.
+    std::string next;
+    auto accepts = [&](const std::string &response) {
+        Progress progress = protocol.progress(response);
+        if (progress.rows == 0) return !(next = progress.next).empty();
+        size_t id = response.find(idMarker);
+        return progress.rows == 1 && id != std::string::npos && contains(response, change.to) &&
+               taken.insert(response.substr(id + idMarker.size(), idDigits)).second;
+    };
+    return run(protocol, [&]() -> std::optional<Operation> {
+        if (next.empty() && begun++ >= options["changes"]) return {};
+        return Operation{protocol.change(change, std::exchange(next, "")), 0, 0, {}, accepts};
+    });
+}
+
+// Follows the steps of one change to its end, on one connection.
+std::string changeAll(const Protocol &protocol, const Change &change) {
+    if (options["connections"] != 1) fail("give connections=1");
+    uint64_t changed = 0;
+    std::optional<Progress> last;
+    auto accepts = [&](const std::string &response) {
+        Progress progress = protocol.progress(response);
+        bool isStuck = last && last->next == progress.next;
+        last = progress;
+        changed += progress.rows;
+        return progress.rows >= 0 && !isStuck;
+    };
+    std::string figures = run(protocol, [&]() -> std::optional<Operation> {
+        if (last && last->next.empty()) return {};
+        return Operation{protocol.change(change, last ? last->next : ""), 0, 0, {}, accepts};
+    });
+    if (changed != options["changes"]) fail(std::to_string(changed) + " rows were changed");
+    return figures;
+}
+
 std::string runMode(const Protocol &protocol, const std::string &mode) {
     if (mode == "fill") return fill(protocol);
-    if (mode == "index") return createIndexes(protocol);
+    if (mode == "index") return createIndexes(protocol, protocol.createIndexes());
+    if (mode == "state-index") return createIndexes(protocol, {protocol.createStateIndex()});
+    std::string from = stateName(options["from"]), to = stateName(options["to"]);
+    if (mode == "take") return takeJobs(protocol, {Change::takeOne, from, to});
+    if (mode == "patch") return changeAll(protocol, {Change::patchAll, from, to});
+    if (mode == "delete") return changeAll(protocol, {Change::deleteAll, from, to});
     return mode == "mix" ? mix(protocol) : repeat(protocol, mode);
 }
 
@@ -247,7 +303,7 @@ int main(int count, char **words) {
     Martlet martlet;
     MongoDB mongoDB;
     const Protocol &protocol = isMongoDB ? static_cast<Protocol &>(mongoDB) : martlet;
-    if (isMongoDB && isFill) {
+    if (isMongoDB && isFill && !options.count("only")) {
         std::optional creation = Operation{MongoDB::createCollection()};
         run(protocol, [&] { return std::exchange(creation, std::nullopt); });
     }

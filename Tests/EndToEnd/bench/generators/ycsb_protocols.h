@@ -9,6 +9,19 @@ inline bool contains(const std::string &bytes, const std::string &part) {
     return memmem(bytes.data(), bytes.size(), part.data(), part.size());
 }
 
+// A write of the rows that have the state `from`.
+struct Change {
+    enum Kind { takeOne, patchAll, deleteAll } kind;
+    std::string from, to;
+};
+
+// What a response says about a change.
+struct Progress {
+    int rows;
+    // The bounds for the next request, or nothing if the server has seen all rows.
+    std::string next = {};
+};
+
 struct Protocol {
     virtual ~Protocol() = default;
     virtual std::string read(uint64_t id) const = 0;
@@ -21,6 +34,10 @@ struct Protocol {
     virtual std::string lookup(uint64_t id) const = 0;
     // The rows of a city that have the most credit.
     virtual std::string page(const std::string &city, int limit) const = 0;
+    virtual std::string createStateIndex() const = 0;
+    // `next` is empty in the first request of a change.
+    virtual std::string change(const Change &change, const std::string &next) const = 0;
+    virtual Progress progress(const std::string &response) const = 0;
     virtual bool isComplete(const std::string &response) const = 0;
     // `written` is the number of rows in the request, and 0 for a read.
     virtual bool isSuccess(const std::string &response, int written) const = 0;
@@ -89,6 +106,35 @@ class Martlet : public Protocol {
                      R"(,"order_by":[{"column":"credit","descending":true}])");
     }
 
+    std::string createStateIndex() const override {
+        return request("PUT /v1/indexes/state",
+                       R"({"prefix":"user","columns":[{"name":"state","type":"text"}]})");
+    }
+
+    std::string change(const Change &change, const std::string &next) const override {
+        // A step of this size keeps the other writers of the range waiting only briefly.
+        static const std::string step = R"("limit":1000)";
+        std::string members = change.kind == Change::deleteAll
+                                  ? R"("op":"delete",)"
+                                  : R"("op":"merge","value_json":{"state":")" + change.to + "\"},";
+        members += change.kind == Change::takeOne ? R"("limit":1,"return_entry":true)" : step;
+        return request("POST /v1/txn?encoding=json",
+                       R"({"then":[{)" + (next.empty() ? R"("prefix":"user")" : next) +
+                           R"(,"matching":{"columns":[{"name":"state","type":"text"}],)" +
+                           R"("where":[{"column":"state","op":"eq","value":")" + change.from +
+                           R"("}]},)" + members + "}]}");
+    }
+
+    // Neither a key nor a row contains one of the texts that are searched here.
+    Progress progress(const std::string &response) const override {
+        static const std::string count = R"("count":)", next = R"("next":{)";
+        size_t number = response.find(count), bounds = response.find(next);
+        int rows = number == std::string::npos ? -1 : atoi(&response[number + count.size()]);
+        if (bounds == std::string::npos) return {rows};
+        bounds += next.size();
+        return {rows, response.substr(bounds, response.find('}', bounds) - bounds)};
+    }
+
     // A response without a length ends with its head, and so fails the check of its content.
     bool isComplete(const std::string &response) const override {
         static const std::string name = "content-length:";
@@ -149,11 +195,14 @@ class MongoDB : public Protocol {
     }
 
     // With `j`, the server responds after it has synced its journal.
+    static std::string synced() {
+        return bson::object("writeConcern", bson::integer("w", 1) + bson::flag("j"));
+    }
+
     static std::string write(const char *name, std::string list, const std::string &documents) {
         using namespace bson;
         list += '\0' + documents;
-        return command(name, object("writeConcern", integer("w", 1) + flag("j")),
-                       '\1' + bytes<int32_t>(list.size() + 4) + list);
+        return command(name, synced(), '\1' + bytes<int32_t>(list.size() + 4) + list);
     }
 
     static std::string find(const std::string &filter, int limit, const std::string &sort = "") {
@@ -168,7 +217,7 @@ class MongoDB : public Protocol {
         using namespace bson;
         return primaryKey(row.id) + integer("credit", row.credit) + text("email", row.email) +
                text("city", row.city) + text("token", row.token) + text("note", row.note) +
-               text("id", row.account());
+               (row.state.empty() ? "" : text("state", row.state)) + text("id", row.account());
     }
 
     std::string read(uint64_t id) const override { return find(primaryKey(id), 1); }
@@ -190,14 +239,16 @@ class MongoDB : public Protocol {
         return write("insert", "documents", documents);
     }
 
+    static std::string createIndex(const char *name, const std::string &key) {
+        using namespace bson;
+        std::string index = object("0", text("name", name) + object("key", key));
+        return command("createIndexes", element(4, "indexes", document(index)));
+    }
+
     std::vector<std::string> createIndexes() const override {
         using namespace bson;
-        auto create = [](const char *name, const std::string &key) {
-            std::string index = object("0", text("name", name) + object("key", key));
-            return command("createIndexes", element(4, "indexes", document(index)));
-        };
-        return {create("id", integer("id", 1)),
-                create("best", integer("city", 1) + integer("credit", -1))};
+        return {createIndex("id", integer("id", 1)),
+                createIndex("best", integer("city", 1) + integer("credit", -1))};
     }
 
     std::string lookup(uint64_t id) const override {
@@ -207,6 +258,38 @@ class MongoDB : public Protocol {
     std::string page(const std::string &city, int limit) const override {
         using namespace bson;
         return find(text("city", city), limit, object("sort", integer("credit", -1)));
+    }
+
+    std::string createStateIndex() const override {
+        return createIndex("state", bson::integer("state", 1));
+    }
+
+    // The commands behind findOneAndUpdate, updateMany and deleteMany.
+    std::string change(const Change &change, const std::string &) const override {
+        using namespace bson;
+        std::string filter = text("state", change.from);
+        std::string set = object("$set", text("state", change.to));
+        if (change.kind == Change::takeOne) {
+            return command("findAndModify", object("query", filter) + object("update", set) +
+                                                flag("new") + synced());
+        }
+        if (change.kind == Change::deleteAll) {
+            return write("delete", "deletes", document(object("q", filter) + integer("limit", 0)));
+        }
+        return write("update", "updates",
+                     document(object("q", filter) + object("u", set) + flag("multi")));
+    }
+
+    // The first member `n` has the number of rows, also inside the `lastErrorObject` of a job.
+    Progress progress(const std::string &response) const override {
+        static const std::string name = bson::element(16, "n", "");
+        constexpr size_t headerBytes = 21;
+        size_t at = response.find(name, headerBytes);
+        int32_t rows = -1;
+        if (at != std::string::npos && !contains(response, "errmsg")) {
+            response.copy(reinterpret_cast<char *>(&rows), sizeof rows, at + name.size());
+        }
+        return {rows};
     }
 
     bool isComplete(const std::string &response) const override {

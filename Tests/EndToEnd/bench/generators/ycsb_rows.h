@@ -64,15 +64,20 @@ inline const std::string &drawWord(Random &random, size_t choices = 4096) {
     return words[random() % choices];
 }
 
+inline std::string stateName(uint64_t number) { return "state-" + std::to_string(number); }
+
 // A customer with repeated and with unique parts, so that it compresses like real data.
 struct Row {
     uint64_t id;
     int32_t credit;
     std::string email, city, token, note;
+    // Only the rows of conditions.py have this member.
+    std::string state;
 
-    Row(uint64_t id, Random &random)
+    Row(uint64_t id, Random &random, const std::string &state = "")
         : id(id), credit(random() % 100000), email(drawWord(random) + "@example.org"),
-          city(drawWord(random, cityCount)), token(drawText(random, "0123456789abcdef", 32)) {
+          city(drawWord(random, cityCount)), token(drawText(random, "0123456789abcdef", 32)),
+          state(state) {
         size_t room = rowBytes - json().size();
         while (note.size() < room) note.append(drawWord(random)).push_back(' ');
         note.resize(room);
@@ -83,6 +88,7 @@ struct Row {
     std::string json() const {
         return R"({"credit":)" + std::to_string(credit) + R"(,"email":")" + email +
                R"(","city":")" + city + R"(","token":")" + token + R"(","note":")" + note +
-               R"(","id":")" + account() + R"("})";
+               (state.empty() ? "" : R"(","state":")" + state) + R"(","id":")" + account() +
+               R"("})";
     }
 };
