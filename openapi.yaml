@@ -50,8 +50,8 @@ info:
     - Null is refused in `compare`, `if_etag`, `if_version`, `previous_value` and `until`, because
       the write would lose its condition. An operation that cannot have the field ignores its null,
       such as a get, or a put in a transaction.
-    - Null is refused as one of the two bounds of a deletion, an undo or a write by a condition, and
-      as an element of a list. Within `value_json` or a patch, it is data.
+    - Null is refused as one of the two bounds of a deletion, an undo, a comparison or a write by a
+      condition, and as an element of a list. Within `value_json` or a patch, it is data.
     - Empty means absent in `cursor`, which gives the first page, and in `prefix`, `start`, `end`,
       `columns`, `order_by`, `group_by`, `aggregates`, `Range` and `Last-Event-ID`. An empty bound
       still excludes the fields that a bound excludes, such as `key` or `all`.
@@ -847,7 +847,7 @@ paths:
         - { $ref: '#/components/parameters/KeysOnly' }
         - { $ref: '#/components/parameters/Delimiter' }
         - { $ref: '#/components/parameters/DelimiterBase64' }
-        - { $ref: '#/components/parameters/ScanAt' }
+        - { $ref: '#/components/parameters/At' }
         - { $ref: '#/components/parameters/Consistency' }
         - { $ref: '#/components/parameters/MaxStalenessSeconds' }
         - { $ref: '#/components/parameters/Replica' }
@@ -1318,9 +1318,9 @@ paths:
         early, even with a `count` of 0. While its result has `next`, send it again with these
         bounds. Only with `limit` does it take `return_entry`, or for a delete `return_previous`.
 
-        The conditions of a transaction may examine 100000 rows in each region. More are 413
-        `request_too_large`, except with `limit`. A value of another type is 422 `type_mismatch`,
-        which names the key. After an error nothing is written.
+        A transaction may have 256 such comparisons and writes, which may examine 100000 rows in each
+        region. More are 413 `request_too_large`, but a write with `limit` ends early instead. A value
+        of another type is 422 `type_mismatch`, which names the key. After an error nothing is written.
       parameters:
         - { $ref: '#/components/parameters/Encoding' }
         - { $ref: '#/components/parameters/Pretty' }
@@ -1985,7 +1985,7 @@ paths:
         - { $ref: '#/components/parameters/StartBase64' }
         - { $ref: '#/components/parameters/End' }
         - { $ref: '#/components/parameters/EndBase64' }
-        - { $ref: '#/components/parameters/At' }
+        - { $ref: '#/components/parameters/BackupAt' }
         - { $ref: '#/components/parameters/BackupSince' }
         - { $ref: '#/components/parameters/BackupWithTokens' }
         - { $ref: '#/components/parameters/BackupCursor' }
@@ -3104,6 +3104,11 @@ components:
       in: query
       description: Only this key space, either `kv` or `raw`; both by default.
       schema: { type: string, pattern: '^(raw|kv)$' }
+    BackupAt:
+      name: at
+      in: query
+      description: Save the state at this `version` instead of the newest. `getVersion` converts a time into one.
+      schema: { type: string, pattern: '^[0-9]{1,20}$' }
     BackupSince:
       name: since
       in: query
@@ -3357,13 +3362,7 @@ components:
       description: |
         Read the state at this `version` instead of the newest. `getVersion` converts a time into
         one. If no leader is found, a replica that has the version serves a get, a scan or a count.
-      schema: { type: string, pattern: '^[0-9]{1,20}$' }
-    ScanAt:
-      name: at
-      in: query
-      description: |
-        Read the state at this `version`, as in getEntry, or the newest with `latest`. That continues
-        a `cursor` from the same key, even if its version has expired.
+        `latest` is the newest, at which a `cursor` continues even if its own version has expired.
       schema: { type: string, pattern: '^([0-9]{1,20}|latest)$' }
     Time:
       name: time

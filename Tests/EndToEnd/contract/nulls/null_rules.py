@@ -48,8 +48,8 @@ def meaning_of_null(name: str, fields: Json, schema: Json) -> Meaning:
     if plain(name) in CONDITIONS and (plain(name) in given or "op" not in fields):
         return Meaning.REFUSED
     deletes = schema["title"] in ("RawRangeDeletion", "Undo") or fields.get("op") == "delete_range"
-    writes_rows = schema["title"] == "KvOp" and "matching" in fields
-    if (deletes or writes_rows) and name in fields and plain(name) in ("start", "end"):
+    selects_rows = schema["title"] == "KvComparison" or "matching" in fields
+    if (deletes or selects_rows) and name in fields and plain(name) in ("start", "end"):
         return Meaning.REFUSED
     return Meaning.REFUSED if name in schema.get("required", []) else Meaning.ABSENT
 

@@ -81,15 +81,17 @@ READ_SET = {"read_version": "$version", "read_keys": [KEY], "read_ranges": RANGE
 GUARDED = {"compare": COMPARISONS[:1], "ops": WRITES[:1]}
 
 COLUMNS = [{"name": "n", "type": "int64"}, {"name": "t", "type": "int64", "path": "n"}]
-MATCHING: Json = {"columns": COLUMNS[:1], "where": [{"column": "n", "op": "ge", "value": "2"}]}
-MATCHING |= {"where_any": [{"column": "n", "op": "in", "values": ["2", "3"]}], "invalid": "null"}
-MATCHED = having({"matching": MATCHING}, RANGES)
+CONDITIONS: Json = {
+    "where": [{"column": "_key", "op": "ne", "value": "a"}],
+    "where_any": [{"column": "_key", "op": "in", "values": ["b/1", "b/2"]}],
+}
+MATCHED = having({"matching": CONDITIONS | {"columns": COLUMNS, "invalid": "null"}}, RANGES)
 ROW_WRITES = ops(
     delete=[*MATCHED, MATCHED[0] | {"limit": 1} | PREVIOUS],
     merge=[MATCHED[1] | {"value_json": {"n": 5}, "limit": 1, "return_entry": True}],
     patch=[MATCHED[0] | {"value": '[{"op":"remove","path":"/n"}]'}],
 )
-RANGE_COMPARISONS = having({"exists": False}, [RANGES[0], *MATCHED])
+RANGE_COMPARISONS = having({"exists": False}, [RANGES[1], *MATCHED])
 QUERIES: list[Json] = [
     {"cursor": "$cursor", "limit": 1, "invalid": "null", "select": ["_key"]},
     {"cursor": "$cursor", "at": "latest", "select": ["_key"]},
@@ -99,8 +101,7 @@ QUERIES: list[Json] = [
     {
         "prefix": "b/",
         "select": ["_key"],
-        "where": [{"column": "_key", "op": "ne", "value": "a"}],
-        "where_any": [{"column": "_key", "op": "in", "values": ["b/1", "b/2"]}],
+        **CONDITIONS,
         "order_by": [{"column": "_key", "descending": True}],
         "limit": 1,
         "index": "none",
