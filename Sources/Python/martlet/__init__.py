@@ -11,6 +11,7 @@ from ._analytics.snapshot import Snapshot, snapshot
 from ._client import AsyncClient, Client
 from ._errors import (
     AccessDenied,
+    BatchFailed,
     Conflict,
     Deadlock,
     DiskFull,
@@ -60,8 +61,9 @@ from ._operations import (
     Touch,
     TxnResult,
 )
-from ._queries import RowPage
+from ._queries import Matching, RowPage
 from ._reads import AsyncRows, Rows
+from ._row_writes import Changed, DeleteRows, MergeRows, PatchRows, RowWrite
 from ._transactions.open import AsyncOpenTransaction, LockMode, OpenTransaction
 from ._transactions.transaction import AsyncTransaction, Transaction
 from ._values import KEEP, Entry, Page
@@ -79,7 +81,9 @@ __all__ = [
     "AsyncRows",
     "AsyncTransaction",
     "AsyncWatch",
+    "BatchFailed",
     "Change",
+    "Changed",
     "Client",
     "Commit",
     "Compare",
@@ -88,6 +92,7 @@ __all__ = [
     "Deadlock",
     "Delete",
     "DeleteRange",
+    "DeleteRows",
     "DiskFull",
     "Entry",
     "FollowedQuery",
@@ -105,7 +110,9 @@ __all__ = [
     "LockTimeout",
     "LongFloat",
     "MartletError",
+    "Matching",
     "Merge",
+    "MergeRows",
     "NotANumber",
     "NotJSON",
     "NumberOverflow",
@@ -116,12 +123,14 @@ __all__ = [
     "Page",
     "Patch",
     "PatchFailed",
+    "PatchRows",
     "Patched",
     "PreconditionFailed",
     "QueryResult",
     "QuotaExceeded",
     "Put",
     "RowPage",
+    "RowWrite",
     "Rows",
     "Scan",
     "ServerError",

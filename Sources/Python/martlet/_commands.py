@@ -7,9 +7,9 @@ import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import Any, Final, Literal, TypeVar
 
+from ._bulk import BulkWrites
 from ._errors import OutcomeUnknown, PreconditionFailed, TooLarge
 from ._follow import Runs
-from ._indexes import Indexes
 from ._network.transport import encode_body, write_request
 from ._operations import (
     Compare,
@@ -23,6 +23,7 @@ from ._operations import (
     Patched,
     Touch,
     TxnResult,
+    all_of,
 )
 from ._queries import Condition, Query, query_fields
 from ._reads import checked_limit, flags
@@ -41,6 +42,7 @@ from ._values import (
     Value,
     encode,
     expiry,
+    preconditions,
     show,
     to_bytes,
     to_flag,
@@ -58,7 +60,7 @@ _T = TypeVar("_T")
 
 
 @dataclasses.dataclass(frozen=True)
-class Commands(Indexes):
+class Commands(BulkWrites):
     #: The client to which the watches belong.
     client: object
 
@@ -133,9 +135,7 @@ class Commands(Indexes):
 
         A dictionary or a list is stored as JSON.
         """
-        data, conditions = to_value(value), _if(if_version)
-        if to_flag(if_absent, "if_absent"):
-            conditions["if_absent"] = True
+        data, conditions = to_value(value), preconditions(if_version, if_absent)
         if ttl is KEEP:
             if idempotency_key is not None:
                 raise ValueError(
@@ -194,7 +194,7 @@ class Commands(Indexes):
         self, key: Data, *, if_version: int | Unset = UNSET, idempotency_key: IdempotencyKey = None
     ) -> int:
         """Deletes a key if it has a value, and returns the version."""
-        query = {**encode("key", key), **_if(if_version)}
+        query = {**encode("key", key), **preconditions(if_version)}
         request = write_request("DELETE", "/v1/entry", None, idempotency_key, query)
         return int((await self.send(request))["version"])
 
@@ -251,9 +251,9 @@ class Commands(Indexes):
         idempotency_key: IdempotencyKey = None,
     ) -> TxnResult:
         """Runs `then` if all conditions are true, or else `otherwise`, in one atomic request."""
-        conditions = _all(compare, Compare, "compare", "Compare(key, exists=False)")
-        first = _all(then, Operation, "then", "Put(key, value)")
-        second = _all(otherwise, Operation, "otherwise", "Get(key)")
+        conditions = all_of(compare, Compare, "compare", "Compare(key, exists=False)")
+        first = all_of(then, Operation, "then", "Put(key, value)")
+        second = all_of(otherwise, Operation, "otherwise", "Get(key)")
         body = {
             "compare": [condition.fields for condition in conditions],
             "then": [operation.fields for operation in first],
@@ -292,7 +292,8 @@ class Commands(Indexes):
     async def _patch(
         self, key: Data, patch: Merge | Patch, version: int | Unset, idempotency_key: IdempotencyKey
     ) -> Patched:
-        compare = [{**encode("key", key), "version": each} for each in _if(version).values()]
+        versions = preconditions(version).values()
+        compare = [{**encode("key", key), "version": each} for each in versions]
         body = {"compare": compare, "then": [patch.fields]}
         request = write_request("POST", "/v1/txn", body, idempotency_key)
         request = dataclasses.replace(request, has_precondition=True)
@@ -345,15 +346,3 @@ def _checked(request: Request, response: Json) -> Json:
             {"code": "precondition_failed"},
         )
     return response
-
-
-def _if(version: int | Unset) -> Json:
-    return {} if version is UNSET else {"if_version": str(to_integer(version, "if_version"))}
-
-
-def _all(items: Iterable[_T], kind: type[_T], name: str, example: str) -> list[_T]:
-    listed = list(items)
-    for item in listed:
-        if not isinstance(item, kind):
-            raise TypeError(f"{name} takes objects such as {example}, not {type(item).__name__}.")
-    return listed

@@ -9,7 +9,10 @@ from ._values import decode
 
 
 class MartletError(Exception):
-    """A request has failed. A write then had no effect, except after `OutcomeUnknown`."""
+    """A request has failed. A write then had no effect, except after `OutcomeUnknown`.
+
+    That holds for each single operation of a batch, and for each step of a write in steps.
+    """
 
     def __init__(self, message: str, problem: dict[str, Any] | None = None) -> None:
         super().__init__(message)
@@ -116,6 +119,26 @@ class OutcomeUnknown(MartletError):
     request: Request
     #: The SHA-256 of the `Authorization` with which the request was sent.
     _sender: str | None = None
+
+
+class BatchFailed(MartletError):
+    """Some operations of a batch have failed. The others have taken effect."""
+
+    #: The result or the exception of each operation, in their order.
+    results: list[Any]
+    #: The exceptions, by the index of their operation.
+    errors: dict[int, MartletError]
+
+    @staticmethod
+    def of(results: list[Any]) -> BatchFailed:
+        errors = {at: each for at, each in enumerate(results) if isinstance(each, MartletError)}
+        first = min(errors)
+        error = BatchFailed(
+            f"{len(errors)} of {len(results)} operations have failed, and the others have taken "
+            f"effect. Handle each of errors. The first has the index {first}: {errors[first]}"
+        )
+        error.results, error.errors = results, errors
+        return error
 
 
 class TypeMismatch(MartletError):

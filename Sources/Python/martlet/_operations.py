@@ -1,4 +1,4 @@
-"""The conditions and operations of `Client.txn`.
+"""The conditions and operations of `Client.txn` and `Client.batch`.
 
 They are classes with keyword arguments instead of dictionaries, so that a misspelt name is an
 error before anything is sent.
@@ -6,11 +6,12 @@ error before anything is sent.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, ClassVar, NamedTuple, cast
+from typing import Any, ClassVar, NamedTuple, TypeVar, cast
 
 from ._json import to_json_text
+from ._queries import Matching
 from ._values import (
     UNSET,
     Data,
@@ -24,10 +25,13 @@ from ._values import (
     encode,
     entry_of,
     expiry,
+    preconditions,
     to_flag,
     to_integer,
     to_value,
 )
+
+_T = TypeVar("_T")
 
 
 class Compare:
@@ -39,11 +43,13 @@ class Compare:
     With `path`, a JSON Pointer, it compares a member: `Compare(key, path="/left", op="ge",
     value=1)`. The value is then any JSON, and a `str` is a string. `is_null` and `not_null` take
     none.
+
+    `Compare(Matching(...), exists=False)` is true if no row matches.
     """
 
     def __init__(
         self,
-        key: Data,
+        key: Data | Matching,
         *,
         exists: bool | Unset = UNSET,
         version: int | Unset = UNSET,
@@ -80,7 +86,13 @@ class Compare:
                 "Compare needs exactly one condition, such as exists=False. "
                 "Use one Compare for each condition."
             )
-        self.fields: Json = {**encode("key", key), **conditions, **member}
+        if isinstance(key, Matching) and conditions != {"exists": False}:
+            raise TypeError(
+                "Matching is compared only with exists=False. For the opposite, swap then and "
+                "otherwise."
+            )
+        subject = key.fields if isinstance(key, Matching) else encode("key", key)
+        self.fields: Json = {**subject, **conditions, **member}
 
 
 class Operation:
@@ -144,10 +156,21 @@ class Count(Operation):
 
 
 class Put(Operation):
-    """Writes a value, which expires after `ttl` seconds if that is given."""
+    """Writes a value, which expires after `ttl` seconds if that is given.
 
-    def __init__(self, key: Data, value: Value, *, ttl: Seconds | None = None) -> None:
-        data = encode("value", to_value(value))
+    Only a batch takes `if_version` and `if_absent`. A transaction has `Compare` instead.
+    """
+
+    def __init__(
+        self,
+        key: Data,
+        value: Value,
+        *,
+        ttl: Seconds | None = None,
+        if_version: int | Unset = UNSET,
+        if_absent: bool = False,
+    ) -> None:
+        data = encode("value", to_value(value)) | preconditions(if_version, if_absent)
         self.fields = {"op": "put", **encode("key", key), **data, **expiry(ttl)}
 
 
@@ -166,7 +189,7 @@ class _Change(Operation):
     """The common part of `Merge` and `Patch`."""
 
     def __init__(
-        self, op: str, key: Data, patch: Value, create: bool, ttl: Seconds | None, returns: bool
+        self, change: Json, key: Data, create: bool, ttl: Seconds | None, returns: bool
     ) -> None:
         flags = {"create": create, "return_entry": returns}
         options = {name: True for name, flag in flags.items() if to_flag(flag, name)} | expiry(ttl)
@@ -175,8 +198,7 @@ class _Change(Operation):
                 "A patch keeps the expiry, so ttl applies only to a key that it creates. Add "
                 "create=True, or change the expiry with touch."
             )
-        data = encode("value", to_value(patch))
-        self.fields = {"op": op, **encode("key", key), **data, **options}
+        self.fields = {**change, **encode("key", key), **options}
 
     def result(self, document: Json) -> Entry | None:
         return entry_of(document["entry"]) if "entry" in document else None
@@ -186,7 +208,7 @@ class Merge(_Change):
     """Sets members of a JSON value, and removes those that are None (RFC 7396).
 
     The key keeps its expiry. With `create`, a missing one starts as `{}` and gets `ttl`. With
-    `return_entry`, the result is the new `Entry`.
+    `return_entry`, the result is the new `Entry`. Only a batch takes `if_version`.
     """
 
     def __init__(
@@ -196,12 +218,11 @@ class Merge(_Change):
         *,
         create: bool = False,
         ttl: Seconds | None = None,
+        if_version: int | Unset = UNSET,
         return_entry: bool = False,
     ) -> None:
-        # By the RFC, any other value would replace the whole document.
-        if not isinstance(members, Mapping):
-            raise TypeError("A merge needs a dict. Give a list of steps to a patch.")
-        super().__init__("merge", key, dict(members), create, ttl, return_entry)
+        change = merge_fields(members) | preconditions(if_version)
+        super().__init__(change, key, create, ttl, return_entry)
 
 
 class Patch(_Change):
@@ -214,18 +235,18 @@ class Patch(_Change):
         *,
         create: bool = False,
         ttl: Seconds | None = None,
+        if_version: int | Unset = UNSET,
         return_entry: bool = False,
     ) -> None:
-        if not isinstance(steps, (list, tuple)):
-            raise TypeError("A patch needs a list of steps. Give a dict to a merge.")
-        super().__init__("patch", key, list(steps), create, ttl, return_entry)
+        change = patch_fields(steps) | preconditions(if_version)
+        super().__init__(change, key, create, ttl, return_entry)
 
 
 class Delete(Operation):
-    """Deletes a key, if it has a value."""
+    """Deletes a key, if it has a value. Only a batch takes `if_version`."""
 
-    def __init__(self, key: Data) -> None:
-        self.fields = {"op": "delete", **encode("key", key)}
+    def __init__(self, key: Data, *, if_version: int | Unset = UNSET) -> None:
+        self.fields = {"op": "delete", **encode("key", key), **preconditions(if_version)}
 
 
 class DeleteRange(Operation):
@@ -234,11 +255,7 @@ class DeleteRange(Operation):
     def __init__(
         self, prefix: Data | None = None, *, start: Data | None = None, end: Data | None = None
     ) -> None:
-        self.range = KeyRange.of(prefix, start, end)
-        # An empty variable must not widen the range to the first or the last of all keys.
-        has_empty_bound = any(bound is not None and not bound for bound in (prefix, start, end))
-        if has_empty_bound or not (prefix or (start and end)):
-            raise ValueError("Give a prefix, or both start and end. They must not be empty.")
+        self.range = KeyRange.bounded(prefix, start, end)
         self.fields = {"op": "delete_range", **self.range.fields}
 
     def result(self, document: Json) -> int:
@@ -304,3 +321,24 @@ class TxnResult:
 
     def __bool__(self) -> bool:
         return self.succeeded
+
+
+def merge_fields(members: Mapping[str, Any]) -> Json:
+    # By the RFC, any other value would replace the whole document.
+    if not isinstance(members, Mapping):
+        raise TypeError("A merge needs a dict. Give a list of steps to a patch.")
+    return {"op": "merge", **encode("value", to_value(dict(members)))}
+
+
+def patch_fields(steps: Sequence[Json]) -> Json:
+    if not isinstance(steps, (list, tuple)):
+        raise TypeError("A patch needs a list of steps. Give a dict to a merge.")
+    return {"op": "patch", **encode("value", to_value(list(steps)))}
+
+
+def all_of(items: Iterable[_T], kind: type[_T], name: str, example: str) -> list[_T]:
+    listed = list(items)
+    for item in listed:
+        if not isinstance(item, kind):
+            raise TypeError(f"{name} takes objects such as {example}, not {type(item).__name__}.")
+    return listed

@@ -6,16 +6,17 @@ The node checks names and types. This file only refuses what would change its me
 from __future__ import annotations
 
 import base64
+import copy
 import json
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
 from decimal import Decimal
-from typing import Final, TypeVar
+from typing import Final, Literal, TypeVar
 
 from ._json import LongFloat
-from ._values import Json, KeyRange, to_flag
+from ._values import Data, Json, KeyRange, decode, to_flag
 
 #: A column, a comparison, and any constant: `("likes", "gt", 5)` or `("city", "is_null")`.
 Condition = Sequence[object]
@@ -59,7 +60,7 @@ class Query:
 
 @dataclass(frozen=True)
 class RowPage:
-    """A part of the result of a query. All its pages show one version."""
+    """A part of a query's result. All its pages show one version, unless `at` is `"latest"`."""
 
     rows: list[Json]
     #: Continues the query, also in another process. It is None on the last page.
@@ -69,6 +70,46 @@ class RowPage:
     index: str | None
     #: The number of stored rows that they have read for this page.
     scanned: int
+
+
+class Matching:
+    """The rows of a range that meet conditions, which have the same form as in a query.
+
+    It needs a prefix, or both `start` and `end`. Only `Compare` takes one without conditions, which
+    stands for all keys of the range.
+    """
+
+    def __init__(
+        self,
+        prefix: Data | None = None,
+        *,
+        start: Data | None = None,
+        end: Data | None = None,
+        columns: Mapping[str, str] | None = None,
+        where: Sequence[Condition] | None = None,
+        where_any: Sequence[Condition] | None = None,
+        invalid: Literal["error", "null"] = "error",
+    ) -> None:
+        self._keys = KeyRange.bounded(prefix, start, end)
+        self._conditions: Json = {}
+        if columns is not None or where is not None or where_any is not None:
+            clauses = query_fields(columns or {}, None, where or (), where_any, (), (), ())
+            self._conditions["matching"] = clauses | {"invalid": invalid}
+
+    @property
+    def start(self) -> bytes:
+        """The first key of the range."""
+        return self._keys.start
+
+    @property
+    def fields(self) -> Json:
+        return self._keys.fields | self._conditions
+
+    def _within(self, bounds: Json) -> Matching:
+        """Returns the same conditions for the `next` of a result."""
+        rest = copy.copy(self)
+        rest._keys = KeyRange(decode(bounds, "start"), decode(bounds, "end"))
+        return rest
 
 
 def column_fields(columns: Mapping[str, str]) -> list[Json]:

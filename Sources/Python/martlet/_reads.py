@@ -84,7 +84,7 @@ class Reads:
         at: int | None = None,
     ) -> AsyncIterator[Entry]:
         """Yields the entries of a range in order, page by page, all from one version."""
-        query = _listing(KeyRange.of(prefix, start, end), reverse, keys_only, at)
+        query = _listing(KeyRange.of(prefix, start, end), reverse, keys_only) | _at(at)
 
         async def fetch(size: int, cursor: str | None) -> tuple[list[Entry], str | None]:
             page = await self.read_page(query if cursor is None else {}, size, cursor)
@@ -140,17 +140,19 @@ class Reads:
         invalid: Literal["error", "null"] = "error",
         dates: bool = False,
         index: str | None = None,
-        at: int | None = None,
+        at: int | Literal["latest"] | None = None,
         cursor: str | None = None,
     ) -> RowPage:
         """Returns one page of a `query`, also of a sorted one. By default it has 100 rows.
 
-        The same call with its cursor continues at the same version. Unsorted groups have one page.
+        The same call with its cursor continues at the same version, or with `at="latest"` at the
+        newest. Unsorted groups have one page.
         """
         keys, columns = KeyRange.of(prefix, start, end), columns or {}
         clauses = query_fields(columns, select, where, where_any, group_by, aggregates, order_by)
         query = Query.of(keys, clauses, invalid, dates, index)
-        more: Json = {**_at_field(at), "limit": checked_limit(limit), "cursor": cursor or None}
+        moment = {"at": at} if at == "latest" else _at_field(at)
+        more: Json = {**moment, "limit": checked_limit(limit), "cursor": cursor or None}
         if query.is_sorted:
             more["paged"] = True
         if limit is None and (query.is_sorted or not query.is_grouped):
@@ -186,16 +188,17 @@ class Reads:
         limit: int = 100,
         reverse: bool = False,
         keys_only: bool = False,
-        at: int | None = None,
+        at: int | Literal["latest"] | None = None,
         cursor: str | None = None,
     ) -> Page:
         """Returns up to `limit` entries of a range. The same call with its cursor continues.
 
         A cursor of another range is refused, so it may come from a user. A call that names no
-        range continues that of its cursor.
+        range continues that of its cursor. With `at="latest"` it continues at the newest version,
+        so the cursor does not expire.
         """
         keys = KeyRange.of(prefix, start, end)
-        query = _listing(keys, reverse, keys_only, at)
+        query = _listing(keys, reverse, keys_only) | ({"at": at} if at == "latest" else _at(at))
         if any(bound is not None for bound in (prefix, start, end)):
             # The node compares the ranges only if the request has a bound, which may be empty.
             query |= encode("start", keys.start)
@@ -318,8 +321,8 @@ def flags(**values: bool) -> Json:
     return {name: str(to_flag(value, name)).lower() for name, value in values.items()}
 
 
-def _listing(keys: KeyRange, reverse: bool, keys_only: bool, at: int | None) -> Json:
-    return {**keys.fields, **flags(reverse=reverse, keys_only=keys_only), **_at(at)}
+def _listing(keys: KeyRange, reverse: bool, keys_only: bool) -> Json:
+    return {**keys.fields, **flags(reverse=reverse, keys_only=keys_only)}
 
 
 def _at_field(version: int | None) -> Json:

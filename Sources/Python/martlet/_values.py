@@ -110,6 +110,13 @@ def expiry(ttl: Seconds | None) -> Json:
     return {} if ttl is None else {"ttl_seconds": to_seconds(ttl, "ttl")}
 
 
+def preconditions(if_version: int | Unset, if_absent: bool = False) -> Json:
+    fields: Json = {"if_absent": True} if to_flag(if_absent, "if_absent") else {}
+    if if_version is not UNSET:
+        fields["if_version"] = str(to_integer(if_version, "if_version"))
+    return fields
+
+
 def show(key: bytes) -> str:
     """Returns a key in quotes, for a message."""
     return repr(key.decode(errors="backslashreplace"))
@@ -158,7 +165,7 @@ class Entry(Decoding):
 
 @dataclass(frozen=True)
 class Page:
-    """A part of a listing. All its pages show one version."""
+    """A part of a listing. All its pages show one version, unless `at` is `"latest"`."""
 
     entries: list[Entry]
     #: Continues the listing, also in another process. It is None on the last page.
@@ -196,6 +203,16 @@ class KeyRange:
         first, last = max(first, least), min(last or border, border or last)
         # A node refuses an end before the start.
         return KeyRange(min(first, last or first), last)
+
+    @staticmethod
+    def bounded(prefix: Data | None, start: Data | None, end: Data | None) -> KeyRange:
+        """The range of a write. An empty variable must not widen it to the first or the last of
+        all keys."""
+        keys = KeyRange.of(prefix, start, end)
+        has_empty_bound = any(bound is not None and not bound for bound in (prefix, start, end))
+        if has_empty_bound or not (prefix or (start and end)):
+            raise ValueError("Give a prefix, or both start and end. They must not be empty.")
+        return keys
 
     def through(self, key: bytes, reverse: bool) -> KeyRange:
         """Returns the part that a scan has passed when it reaches one of the keys."""

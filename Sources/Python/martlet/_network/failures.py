@@ -6,7 +6,7 @@ import json
 import re
 import ssl
 from decimal import Decimal
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from .._errors import (
     AccessDenied,
@@ -101,6 +101,11 @@ def interpret(url: str, status: int, body: bytes, is_exact: bool) -> Json | Fail
         document = None
     if isinstance(document, dict) and status in (200, 201):
         return document
+    return refused(url, status, document)
+
+
+def refused(url: str, status: int, document: Any) -> Failure:
+    """`document` is the JSON of a response, or the error of one operation of a batch."""
     # A proxy may send JSON with a code too, but not with all members of a problem.
     is_problem = isinstance(document, dict) and document.keys() >= {"code", "retry", "detail"}
     error = error_of(url, status, document if is_problem else None)
