@@ -2,15 +2,15 @@
 //
 // Applications import only this module. It has no dependencies and needs no build, so a node serves
 // it as /ui/martlet.js, with its parts in the folder beside it.
-import {
-  CALL_NAMES, WRITE_NAMES, checkNames, divide, kindOf, need, toVersion,
-} from "./martlet/arguments.js";
+import { CALL_NAMES, WRITE_NAMES, checkNames, divide, kindOf, need } from "./martlet/arguments.js";
 import { TokenSource } from "./martlet/credentials.js";
-import { MartletError, nodeProcess } from "./martlet/errors.js";
+import { nodeProcess } from "./martlet/errors.js";
 import { follow } from "./martlet/follow.js";
 import { IndexChange, listedIndexes } from "./martlet/indexes.js";
 import { Lock } from "./martlet/locks.js";
-import { PATCH_NAMES, operationFields, sendTxn, toFields } from "./martlet/operations.js";
+import {
+  changeAll, operationFields, sendPatch, sendTxn, take, toFields,
+} from "./martlet/operations.js";
 import { QUERY_NAMES } from "./martlet/queries.js";
 import { Reads } from "./martlet/reads.js";
 import { Attempts } from "./martlet/transactions.js";
@@ -37,15 +37,18 @@ export { Change } from "./martlet/watches.js";
 /** @typedef {import("./martlet/json.js").Numbers} Numbers */
 /** @typedef {import("./martlet/locks.js").HeldLock} HeldLock */
 /** @typedef {import("./martlet/locks.js").LockOptions} LockOptions */
+/** @typedef {import("./martlet/operations.js").Changed} Changed */
 /** @typedef {import("./martlet/operations.js").Comparison} Comparison */
 /** @typedef {import("./martlet/operations.js").Operation} Operation */
 /** @typedef {import("./martlet/operations.js").PatchOptions} PatchOptions */
 /** @typedef {import("./martlet/operations.js").PatchStep} PatchStep */
 /** @typedef {import("./martlet/operations.js").Patched} Patched */
+/** @typedef {import("./martlet/operations.js").RowWrite} RowWrite */
 /** @typedef {import("./martlet/operations.js").ScanOptions} ScanOptions */
 /** @typedef {import("./martlet/operations.js").Txn} Txn */
 /** @typedef {import("./martlet/operations.js").TxnResult} TxnResult */
 /** @typedef {import("./martlet/queries.js").Condition} Condition */
+/** @typedef {import("./martlet/queries.js").Matching} Matching */
 /** @typedef {import("./martlet/queries.js").QueryOptions} QueryOptions */
 /** @typedef {import("./martlet/queries.js").RowPage} RowPage */
 /** @typedef {import("./martlet/queries.js").Rows} Rows */
@@ -110,7 +113,7 @@ export class Client {
 
   /**
    * Returns up to `limit` entries of a range, by default 100. The same call with its cursor
-   * continues. A cursor of another range is refused, so it may come from a user.
+   * continues, with `at: "latest"` at the newest version. A cursor of another range is refused.
    * @param {Keys} keys @param {PageOptions & ReadOptions} options
    */
   async page(keys, options = {}) {
@@ -135,7 +138,7 @@ export class Client {
   }
 
   /**
-   * Returns one page of a query, by default 100 rows. The same call with its cursor continues.
+   * Returns one page of a query, by default 100 rows. Its cursor continues like that of `page`.
    * @param {Keys} keys @param {QueryOptions & ReadOptions & {cursor?: string | null}} options
    */
   async queryPage(keys, options) {
@@ -255,7 +258,7 @@ export class Client {
    * @param {PatchOptions & {ifVersion?: Version} & WriteOptions} options
    */
   async merge(key, members, options = {}) {
-    return this.#patch({ op: "merge", key, value: members }, options);
+    return sendPatch(this.#begin(), { op: "merge", key, value: members }, options);
   }
 
   /**
@@ -264,7 +267,7 @@ export class Client {
    * @param {PatchOptions & {ifVersion?: Version} & WriteOptions} options
    */
   async patch(key, steps, options = {}) {
-    return this.#patch({ op: "patch", key, value: steps }, options);
+    return sendPatch(this.#begin(), { op: "patch", key, value: steps }, options);
   }
 
   /**
@@ -289,6 +292,23 @@ export class Client {
     checkNames(options, WRITE_NAMES);
     need(Object.values(txn).every(Array.isArray), "compare, then and otherwise must be arrays.");
     return sendTxn(this.#begin(), txn, options, (result) => result);
+  }
+
+  /**
+   * Changes the first matching row atomically, or up to `limit`, and returns their entries.
+   * @param {RowWrite} write @param {CallOptions & {idempotencyKey?: false}} options
+   */
+  async take(write, options = {}) {
+    return take(this.#begin(), write, options);
+  }
+
+  /**
+   * Changes all matching rows in atomic steps of `limit`, by default 1,000, and returns their
+   * number. After an error the earlier steps remain.
+   * @param {RowWrite} write @param {CallOptions & {idempotencyKey?: false}} options
+   */
+  async changeAll(write, options = {}) {
+    return changeAll(this.#begin(), write, options);
   }
 
   /**
@@ -329,7 +349,7 @@ export class Client {
   /**
    * Sends the write of an `outcome_unknown` again, with its first token. It takes effect once, and
    * this returns or throws what its method would have.
-   * @param {MartletError} error @param {CallOptions} options
+   * @param {import("./martlet/errors.js").MartletError} error @param {CallOptions} options
    */
   async repeat(error, options = {}) {
     checkNames(options, CALL_NAMES);
@@ -368,25 +388,12 @@ export class Client {
   /** @param {ReadOptions} options @param {string} names */
   #reads(options, names) {
     checkNames(options, `${names} ${CALL_NAMES}`);
-    return new Reads(this.#begin(), options);
+    return new Reads(this.#begin(), options, names.includes("cursor"));
   }
 
   /** @param {Omit<Call, "path">} call @param {WriteOptions} options @returns {Promise<string>} */
   #writeEntry(call, options) {
     return this.#begin().write(
       { ...call, path: "/v1/entry", finish: ({ version }) => version }, options);
-  }
-
-  /** @param {Operation & {key: Key}} patch @param {Fields} options @returns {Promise<Patched>} */
-  #patch(patch, options) {
-    const [{ ifVersion, ...own }, rest] = divide(options, `${PATCH_NAMES} ifVersion`);
-    const compare = "ifVersion" in options
-      ? [{ key: patch.key, version: toVersion(ifVersion, "ifVersion") }] : [];
-    const txn = { compare, then: [{ ...patch, ...own }] };
-    return sendTxn(this.#begin(), txn, rest, ({ succeeded, version, results: [entry] }) => {
-      if (succeeded) return { version, entry };
-      const detail = `The key does not have the version ${ifVersion}. Read it again.`;
-      throw new MartletError({ code: "precondition_failed", status: 412, detail });
-    });
   }
 }

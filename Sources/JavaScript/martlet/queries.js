@@ -1,5 +1,5 @@
 // The options of a query, and their form in a request. Constants travel as text, unrounded.
-import { kindOf, need } from "./arguments.js";
+import { checkNames, kindOf, need } from "./arguments.js";
 import { Decimal } from "./json.js";
 
 /** @typedef {import("./arguments.js").Fields} Fields */
@@ -24,12 +24,13 @@ import { Decimal } from "./json.js";
  * @property {"error" | "null"} [invalid] The effect of a value of another type.
  * @property {string} [index] The index to use, or "none" for a scan. By default the nodes choose.
  */
+/** @typedef {Pick<QueryOptions, "columns" | "where" | "whereAny" | "invalid">} Matching */
 /**
  * @typedef {AsyncGenerator<Fields, void> & {missingColumns: string[]}} Rows `missingColumns` names
  *   the used columns that none of the values read so far has. They are probably misspelt.
  */
 /**
- * A part of the result of a query. All its pages show one version.
+ * A part of the result of a query. All its pages show one version, unless `at` is "latest".
  * @typedef {object} RowPage
  * @property {Fields[]} rows
  * @property {string | undefined} cursor Continues the query. The last page has none.
@@ -106,6 +107,12 @@ export function queryFields(query) {
       return { column, descending: text === `${column}.desc` };
     }),
   };
+}
+
+/** @param {Matching} matching */
+export function matchingFields(matching) {
+  checkNames(matching, "columns where whereAny invalid");
+  return queryFields(matching);
 }
 
 /**

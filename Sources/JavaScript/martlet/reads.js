@@ -15,7 +15,7 @@ import { Entry, KeyRange, toBase64, toBinary } from "./values.js";
 /** @typedef {import("./transport.js").Transport} Transport */
 
 /**
- * A part of a listing. All its pages show one version.
+ * A part of a listing. All its pages show one version, unless `at` is "latest".
  * @typedef {object} Page
  * @property {Entry[]} entries
  * @property {string | undefined} cursor Continues the listing, also in another process. The last
@@ -39,9 +39,12 @@ export class Reads {
   #options;
   #at;
 
-  /** @param {Transport} transport @param {SendOptions & ReadOptions} options */
-  constructor(transport, options) {
-    this.#at = optionalVersion(options.at, "at");
+  /**
+   * @param {Transport} transport @param {SendOptions & ReadOptions} options
+   * @param {boolean} isOnePage Only one page may be read at "latest", which is no fixed version.
+   */
+  constructor(transport, options, isOnePage = false) {
+    this.#at = isOnePage && options.at === "latest" ? "latest" : optionalVersion(options.at, "at");
     this.#transport = transport;
     this.#options = options;
     this.numbers = transport.numbers;

@@ -51,7 +51,7 @@ export function toBase64(binary) {
 }
 
 /** @param {Fields} fields @param {string} name */
-function bytesIn(fields, name) {
+export function bytesIn(fields, name) {
   if (name in fields) return encoder.encode(fields[name]);
   return toBytes(atob((fields[`${name}_base64`] ?? "").replace(/-/g, "+").replace(/_/g, "/")));
 }

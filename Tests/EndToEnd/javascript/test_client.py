@@ -8,7 +8,7 @@ from harness import SMALL, WAIT_SECONDS, Cluster, refusing_address
 
 TIMEOUT = min(WAIT_SECONDS, 600)
 TOPICS = ["values", "ranges", "documents", "failures", "transactions", "locks", "watches"]
-TOPICS += ["pages"]
+TOPICS += ["pages", "matching"]
 #: A page of another origin may neither rotate tokens nor change indexes.
 CASES = [*itertools.product(TOPICS, ["in_node", "in_chromium"])]
 CASES += [("renewals", "in_node"), ("visitors", "in_node"), ("indexes", "in_node")]

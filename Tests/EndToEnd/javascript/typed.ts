@@ -17,6 +17,14 @@ export async function use(db: Client, post: Post, error: MartletError): Promise<
   const page: Page = await db.page({ prefix: "posts/", start: key }, { limit: next });
   const titles: string[] = page.entries.map((each) => each.json<Post>().title + each.json().other);
   db.query("posts/", { dates: true }).missingColumns.concat(titles);
+  const rows = { prefix: "posts/", matching: { where: [["_key", "ne", key]] } } as const;
+  await db.txn({ compare: [{ ...rows, exists: false }], then: [{ op: "delete", ...rows }] });
+  const taken: Entry[] = await db.take({ op: "merge", ...rows, value: post, limit: 2 });
+  await db.page("posts/", { limit: await db.changeAll({ op: "delete", ...rows }), at: "latest" });
+  // @ts-expect-error
+  await db.changeAll({ op: "delete", prefix: "posts/" });
+  // @ts-expect-error
+  await db.txn({ compare: [{ ...rows, exists: true }] });
   // @ts-expect-error
   entry?.json<Post>().likes;
   // @ts-expect-error
@@ -33,5 +41,5 @@ export async function use(db: Client, post: Post, error: MartletError): Promise<
   for await (const each of db.scan("")) each.keyText;
   // @ts-expect-error
   error.status.length;
-  return [entry, count, commits];
+  return [entry, count, commits, taken];
 }
