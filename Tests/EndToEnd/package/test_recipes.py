@@ -73,6 +73,10 @@ def state(db):
     return {entry.key_text: entry.text for entry in db.scan()}
 
 
+def job(text):
+    return {"input": text}
+
+
 def test_the_page_shows_what_happens(recipes):
     text = "".join(blocks("clients/recipes.md", "console"))
     text = text.replace("http://127.0.0.1:7171", recipes.url)
@@ -171,9 +175,10 @@ def test_the_shell_script_uses_the_next_address(db, recipes, proxy):
     "command, failed", [("", 0), ("typo", 0), ("sh -c typo", 0), ("python3 typo.py", 2)]
 )
 def test_a_worker_with_a_wrong_command_stops(db, recipes, command, failed):
-    db.txn(then=[martlet.Put(f"job/{number}", "photo") for number in range(9)])
+    db.txn(then=[martlet.Put(f"job/{number}", job("photo")) for number in range(9)])
     assert recipes.run("python3", "worker.py", *command.split())[0] == 1
     assert (db.count("job/"), db.count("failed/"), db.count()) == (9 - failed, failed, 9)
+    assert [entry.json() for entry in db.scan("job/")] == [job("photo")] * (9 - failed)
 
 
 def test_the_queue_counts_each_job_once_while_a_node_is_killed(cluster, recipes):
@@ -225,7 +230,7 @@ def test_the_web_service(db, node, recipes):
 
 
 def test_each_job_is_done_once_by_one_of_many_workers(db, recipes):
-    db.txn(then=[martlet.Put(f"job/{number}", f"{number}\n") for number in range(30)])
+    db.txn(then=[martlet.Put(f"job/{number}", job(f"{number}\n")) for number in range(30)])
     workers = [recipes.start("python3", "worker.py", "cat") for _ in range(4)]
     assert [worker.wait(WAIT_SECONDS) for worker in workers] == [0] * 4
     done = "".join(worker.text() for worker in workers).split()
@@ -234,21 +239,23 @@ def test_each_job_is_done_once_by_one_of_many_workers(db, recipes):
 
 def test_a_job_is_data_and_a_failed_one_is_kept(db, recipes):
     hostile = "touch executed; $(touch executed)"
-    db.txn(then=[martlet.Put("job/1", hostile), martlet.Put("job/2", "good")])
+    db.txn(then=[martlet.Put("job/1", job(hostile)), martlet.Put("job/2", job("good"))])
     assert recipes.run("python3", "worker.py", "grep", "good") == (0, "good\n")
-    assert state(db) == {"failed/1": hostile}
+    assert (db.get("failed/1").json()["input"], db.count()) == (hostile, 1)
     assert not (recipes.folder / "executed").exists()
 
 
 def test_a_job_that_is_replaced_while_it_runs_is_not_lost(db, recipes):
-    db.put("job/1", "old")
-    replace = 'grep new || curl -s -o /dev/null -X PUT -d new "$MARTLET_URL/v1/kv/job/1"'
+    db.put("job/1", job("old"))
+    put = """curl -s -o /dev/null -X PUT -d '{"input":"new"}' "$MARTLET_URL/v1/kv/job/1" """
+    replace = f"grep new || {put}"
     assert recipes.run("python3", "worker.py", "sh", "-c", replace) == (0, "new\n")
 
 
 def test_a_job_of_a_failed_worker_is_done_by_another(db, recipes):
-    recipes.change("worker.py", "ttl=60", f"ttl={patience(3)}")
-    db.put("job/1", "work")
+    recipes.change("worker.py", '"50"', f'"{patience(3)}"')
+    recipes.change("worker.py", "+ 60", f"+ {patience(5)}")
+    db.put("job/1", job("work"))
     first = recipes.start("python3", "worker.py", "sh", "-c", CHILD)
     until(recipes.is_running, "the job runs")
     first.kill()
