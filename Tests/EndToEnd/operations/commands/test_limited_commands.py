@@ -46,6 +46,8 @@ SMALL_JOBS = {
     "kv query t/row -c name:text": "Ada",
     "kv watch t/row --since $(cat version) --limit 1": "Ada",
     "kv lock job -- echo held": "held",
+    "kv patch --prefix t/row --where name:text.eq.Ada {} --yes": "1 key patched",
+    "kv delete --prefix t/row --where name:text.is_null --yes": "0 keys removed",
     "kv delete --prefix t/row --yes": "2",
     "index list": "",
     "quota set shop kv:shop/ 1GiB": "",
