@@ -237,6 +237,27 @@ func lockAhead(
     }
 }
 
+@_cdecl("martlet_rows_lock_selected")
+func lockSelected(
+    _ tables: UnsafePointer<MartletSelectedRows>, _ tableCount: Int32, _ count: Int32,
+    _ covered: UnsafeMutablePointer<Int32>
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        var selected: [SelectedRows] = []
+        for given in UnsafeBufferPointer(start: tables, count: Int(tableCount)) {
+            let (statement, writer) = try backend.writer(given.writer)
+            selected.append(
+                try SelectedRows(
+                    count: Int(count), of: writer, for: given.lock.mode ?? .forUpdate,
+                    skipsBusyRows: given.skips_busy_rows
+                ) { position throws(SQLError) in
+                    try statement.handles.row(Int(given.handles[position]))
+                })
+        }
+        covered.pointee = Int32(try SelectedRows.lock(selected))
+    }
+}
+
 @_cdecl("martlet_row_refresh")
 func refreshRow(
     _ reference: MartletRef, _ handle: UnsafeMutablePointer<Int64>, _ lock: MartletRowLock,

@@ -38,7 +38,9 @@ package final class TableWriter {
     /// Whether the commit follows the command at once, and can report its duplicates.
     package var postponesChecks = false
     package private(set) var conflicts: ConflictFinder?
-    private let transaction: SQLTransaction
+    let transaction: SQLTransaction
+    /// The locks that `SelectedRows` has asked for together.
+    var foreseenLocks: [Key: ClusterTransaction.Grant] = [:]
     private let command: UInt32
     private var prepared: Change?
     /// New unique keys that the cluster has not been asked about.
@@ -218,9 +220,13 @@ package final class TableWriter {
         }
         let start = transaction.locks?.mark()
         let newest: StoredRow?
-        switch try transaction.lock(row: row.key, of: table, mode, waits: waits) {
+        var outcome = foreseenLock(of: row.key, for: mode)
+        if outcome == nil {
+            outcome = try transaction.lock(row: row.key, of: table, mode, waits: waits)
+        }
+        switch outcome {
         case .busy: return .busy
-        case .unlocked: return .unchanged
+        case .unlocked, nil: return .unchanged
         case .read(let found): newest = found
         case .locked where transaction.canReadLatest(row.key, of: table):
             newest = try transaction.latest(row.key, of: table, isWritten: true)

@@ -1,4 +1,4 @@
-// The rows that an UPDATE, a DELETE or an upsert is about to write.
+// The rows that an UPDATE, a DELETE or an upsert is about to write, or a FOR clause to lock.
 //
 // If the statement cannot observe it, the plan runs ahead of the writes, so that one request locks
 // many rows. The writer still locks each row, and then usually has that lock already.
@@ -12,8 +12,10 @@
 #define BYTES_AHEAD (1 << 20)
 
 struct Candidates {
-    Writer *writer;
     LockAhead *lock_ahead;
+    void *owner;
+    // The statement that writes the rows, if any.
+    const ModifyTableState *node;
     PlanState *source;
     ExecProcNodeMtd produce;
     bool runs_ahead, has_begun, has_ended;
@@ -44,23 +46,30 @@ bool may_run_ahead(PlannerInfo *root) {
     return true;
 }
 
-static bool may_lock_between_rows(const ModifyTableState *node) {
-    const PlannedStmt *whole = node->ps.state->es_plannedstmt;
+bool has_locking_clause(const PlannedStmt *whole) {
     ListCell *cell;
     foreach (cell, whole->rowMarks)
         if (lfirst_node(PlanRowMark, cell)->strength != LCS_NONE) return true;
-    return whole->hasModifyingCTE;
+    return false;
 }
 
-Candidates *open_candidates(Writer *writer, LockAhead *lock_ahead, bool runs_ahead) {
-    PlanState *source = outerPlanState(writer->node);
+Candidates *open_selected_candidates(PlanState *source, LockAhead *lock_ahead, void *owner) {
     Candidates *rows = palloc(sizeof(Candidates));
-    *rows = (Candidates){.writer = writer,
-                         .lock_ahead = lock_ahead,
+    *rows = (Candidates){.lock_ahead = lock_ahead,
+                         .owner = owner,
                          .source = source,
                          .produce = source->ExecProcNodeReal,
-                         .runs_ahead = runs_ahead && !may_lock_between_rows(writer->node),
+                         .runs_ahead = true,
                          .window = ROWS_AHEAD};
+    return rows;
+}
+
+// Another part of the statement may lock a row between two of these.
+Candidates *open_candidates(Writer *writer, LockAhead *lock_ahead, bool runs_ahead) {
+    const PlannedStmt *whole = writer->node->ps.state->es_plannedstmt;
+    Candidates *rows = open_selected_candidates(outerPlanState(writer->node), lock_ahead, writer);
+    rows->node = writer->node;
+    rows->runs_ahead = runs_ahead && !has_locking_clause(whole) && !whole->hasModifyingCTE;
     return rows;
 }
 
@@ -73,19 +82,19 @@ static TupleTableSlot *copy_of(TupleTableSlot *slot) {
     return copy;
 }
 
-static void read_batch(Candidates *rows) {
+static void read_batch(Candidates *rows, int size) {
     if (rows->memory) MemoryContextReset(rows->memory);
     rows->count = rows->next = 0;
-    while (rows->runs_ahead && !rows->has_ended && rows->count < ROWS_AHEAD) {
+    while (rows->runs_ahead && !rows->has_ended && rows->count < size) {
         TupleTableSlot *slot = rows->produce(rows->source);
         if ((rows->has_ended = TupIsNull(slot))) break;
         if (!rows->memory) {
             rows->memory = AllocSetContextCreate(rows->source->state->es_query_cxt,
                                                  "Martlet candidates", ALLOCSET_DEFAULT_SIZES);
-            rows->runs_ahead = has_only_plain_triggers(rows->writer->node);
+            rows->runs_ahead = !rows->node || has_only_plain_triggers(rows->node);
         }
         MemoryContext outer = MemoryContextSwitchTo(rows->memory);
-        if (rows->count == 0) rows->batch = palloc(sizeof(TupleTableSlot *) * ROWS_AHEAD);
+        if (rows->count == 0) rows->batch = palloc(sizeof(TupleTableSlot *) * size);
         rows->batch[rows->count++] = copy_of(slot);
         MemoryContextSwitchTo(outer);
         if (MemoryContextMemAllocated(rows->memory, false) >= BYTES_AHEAD) break;
@@ -96,20 +105,23 @@ static void read_batch(Candidates *rows) {
 // for fewer rows, so that many busy rows cost no more than a few requests each.
 static void lock_next_rows(Candidates *rows) {
     int count = Min(rows->window, rows->count - rows->next);
-    int locked = rows->lock_ahead(rows->writer, count ? rows->batch + rows->next : NULL, count);
+    int locked = rows->lock_ahead(rows->owner, count ? rows->batch + rows->next : NULL, count);
     rows->unlocked = rows->next + Min(locked + 1, count);
     rows->window = Min(2 * (locked < count ? locked + 1 : rows->window), ROWS_AHEAD);
 }
 
-TupleTableSlot *next_candidate(Candidates *rows) {
+TupleTableSlot *next_candidate(Candidates *rows, int wanted) {
     // Most statements have one row, which is worth neither a copy nor a look at the triggers.
     if (!rows->runs_ahead || !rows->has_begun) {
         rows->has_begun = true;
         return rows->produce(rows->source);
     }
     if (rows->next == rows->unlocked) {
-        if (rows->next == rows->count) read_batch(rows);
+        if (rows->next == rows->count) read_batch(rows, Min(wanted, ROWS_AHEAD));
         if (rows->runs_ahead) lock_next_rows(rows);
     }
-    return rows->next < rows->count ? rows->batch[rows->next++] : NULL;
+    if (rows->next < rows->count) return rows->batch[rows->next++];
+    // A subquery starts again for its next outer row.
+    rows->has_begun = rows->has_ended = false;
+    return NULL;
 }

@@ -4,6 +4,7 @@
 // the whole batch, and then runs for each row as usual. It reads the rest on its own, so the result
 // does not depend on what has been read ahead.
 #include "plans.h"
+#include "writes.h"
 
 #include "lib/ilist.h"
 #include "optimizer/optimizer.h"
@@ -54,6 +55,13 @@ bool may_read_ahead(PlannerInfo *root) {
         if (subquery && contain_volatile_functions((Node *)subquery->parse)) return false;
     }
     return true;
+}
+
+// The results are computed before their rows are locked, and one may take an advisory lock.
+bool may_lock_ahead(PlannerInfo *root) {
+    const PlannerInfo *outermost = root;
+    while (outermost->parent_root) outermost = outermost->parent_root;
+    return may_read_ahead(root) && !has_dependent_call((Node *)outermost->parse, NULL);
 }
 
 void request_lookahead(EState *estate) { requester = estate; }

@@ -3,7 +3,7 @@
 //
 // A backend that is terminated while it waits for a lock exits on top of Swift's frames. So an exit
 // only releases table locks, and only without such frames. Row locks end with their connection.
-#include "references.h"
+#include "writes.h"
 
 #include "access/parallel.h"
 #include "catalog/catalog.h"
@@ -123,11 +123,13 @@ static void start_executor(QueryDesc *query, int flags) {
     (next_executor_start ? next_executor_start : standard_ExecutorStart)(query, flags);
     // The query may read Martlet only through functions.
     statement_of(query->estate);
+    if (!(flags & EXEC_FLAG_EXPLAIN_ONLY)) prepare_locking_clause(query);
 }
 
 static void run_executor(QueryDesc *query, ScanDirection direction,
                          uint64 count EXECUTE_ONCE(bool once)) {
     MemoryContext context = CurrentMemoryContext;
+    note_fetch(query->estate, count);
     PG_TRY();
     {
         (next_executor_run ? next_executor_run : standard_ExecutorRun)(query, direction,

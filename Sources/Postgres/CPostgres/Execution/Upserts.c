@@ -127,7 +127,8 @@ static void compute_keys(void *argument) {
 
 // A generated column or an index may fail for a row that a trigger will correct or a check reject.
 // So an error only ends the forecast, and the row raises it again in its turn if it still applies.
-static int foresee_conflicts(Writer *writer, TupleTableSlot **slots, int count) {
+static int foresee_conflicts(void *owner, TupleTableSlot **slots, int count) {
+    Writer *writer = owner;
     MemoryContext outer = MemoryContextSwitchTo(GetPerTupleMemoryContext(writer->node->ps.state));
     Forecast forecast = {writer, slots, palloc(sizeof(MartletCell *) * count), count, 0};
     ErrorData *error = count > 0 ? try_step(compute_keys, &forecast) : NULL;
@@ -139,7 +140,7 @@ static int foresee_conflicts(Writer *writer, TupleTableSlot **slots, int count) 
 }
 
 static TupleTableSlot *next_proposed_row(PlanState *source) {
-    return next_candidate(writer_above(source)->candidates);
+    return next_candidate(writer_above(source)->candidates, INT_MAX);
 }
 
 void begin_upsert(Writer *writer, List *arbiters, bool runs_ahead) {

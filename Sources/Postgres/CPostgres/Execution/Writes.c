@@ -46,12 +46,14 @@ void read_row(Writer *writer, int64 handle, TupleTableSlot *slot) {
     set_handle(slot, handle);
 }
 
+MartletRowLock lock_of_clause(const ExecRowMark *mark) { return clause_locks[mark->strength]; }
+
 MartletRowLock lock_of_rows(const EState *estate, Index entry) {
     const PlannedStmt *whole = estate->es_plannedstmt;
     if (list_member_int(whole->resultRelations, entry))
         return whole->commandType == CMD_DELETE ? TAKE_FOR_REMOVAL : TAKE_FOR_WRITE;
     const ExecRowMark *mark = estate->es_rowmarks ? estate->es_rowmarks[entry - 1] : NULL;
-    return mark ? clause_locks[mark->strength] : TAKE_NO_LOCK;
+    return mark ? lock_of_clause(mark) : TAKE_NO_LOCK;
 }
 
 MartletFreshness lock_row(Writer *writer, int64_t *handle, MartletRowLock lock,
@@ -183,17 +185,18 @@ static TupleTableSlot *recheck_claimed(Writer *writer, TupleTableSlot *candidate
     return EvalPlanQual(recheck, relation, index, newest);
 }
 
-static int64 candidate_handle(const Writer *writer, TupleTableSlot *slot) {
+int64 handle_in(TupleTableSlot *slot, AttrNumber column) {
     bool is_null;
-    Datum ctid = ExecGetJunkAttribute(slot, writer->handle_column, &is_null);
+    Datum ctid = ExecGetJunkAttribute(slot, column, &is_null);
     if (is_null) elog(ERROR, "the row has no handle");
     return handle_of(ctid);
 }
 
-static int lock_candidates(Writer *writer, TupleTableSlot **slots, int count) {
+static int lock_candidates(void *owner, TupleTableSlot **slots, int count) {
+    const Writer *writer = owner;
     if (count < 2) return count;
     int64_t *handles = palloc(sizeof(int64_t) * count);
-    for (int i = 0; i < count; i++) handles[i] = candidate_handle(writer, slots[i]);
+    for (int i = 0; i < count; i++) handles[i] = handle_in(slots[i], writer->handle_column);
     require(martlet_rows_lock_ahead(writer->ref, handles, count,
                                     writer->node->operation == CMD_DELETE));
     pfree(handles);
@@ -206,9 +209,9 @@ static TupleTableSlot *claim_next_row(PlanState *source) {
     Writer *writer = writer_above(source);
     MartletRowLock lock = writer->node->operation == CMD_DELETE ? TAKE_FOR_REMOVAL : TAKE_FOR_WRITE;
     for (;;) {
-        TupleTableSlot *slot = next_candidate(writer->candidates);
+        TupleTableSlot *slot = next_candidate(writer->candidates, INT_MAX);
         if (TupIsNull(slot)) return slot;
-        writer->claimed = candidate_handle(writer, slot);
+        writer->claimed = handle_in(slot, writer->handle_column);
         MartletFreshness freshness = lock_row(writer, &writer->claimed, lock, LockWaitBlock);
         if (freshness == ROW_CHANGED) slot = recheck_claimed(writer, slot);
         if (is_writable(freshness) && !TupIsNull(slot)) return slot;
@@ -310,12 +313,16 @@ static RowMarkType row_mark_type(RangeTblEntry *entry UNUSED, LockClauseStrength
                                       : ROW_MARK_EXCLUSIVE;
 }
 
-static void lock_selected_row(EState *estate, ExecRowMark *mark, Datum ctid, TupleTableSlot *slot,
-                              bool *is_changed) {
+Writer *writer_of_mark(EState *estate, ExecRowMark *mark) {
     if (!mark->ermExtra)
         mark->ermExtra = open_writer(mark->relation, estate, estate->es_output_cid);
-    Writer *writer = mark->ermExtra;
-    MartletRowLock lock = clause_locks[mark->strength];
+    return mark->ermExtra;
+}
+
+static void lock_selected_row(EState *estate, ExecRowMark *mark, Datum ctid, TupleTableSlot *slot,
+                              bool *is_changed) {
+    Writer *writer = writer_of_mark(estate, mark);
+    MartletRowLock lock = lock_of_clause(mark);
     int64_t handle = handle_of(ctid);
     MartletFreshness freshness = lock_row(writer, &handle, lock, mark->waitPolicy);
     ExecClearTuple(slot);

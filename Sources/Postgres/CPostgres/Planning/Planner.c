@@ -243,6 +243,7 @@ static ForeignScan *get_plan(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED,
         [PLAN_IS_PART] = access.part != NULL,
         [PLAN_READS_AHEAD] =
             is_repeated && access.kind != SCAN_FOR_AGGREGATES && may_read_ahead(root),
+        [PLAN_LOCKS_AHEAD] = root->parse->rowMarks && may_lock_ahead(root),
     };
     for (int i = 0; i < PLAN_MEMBERS; i++) numbers = lappend_int(numbers, members[i]);
     values = list_concat(values, access.filter_values);

@@ -152,6 +152,9 @@ bool martlet_writer_finish(MartletRef writer, bool commits);
 bool martlet_row_refresh(MartletRef writer, int64_t *handle, MartletRowLock lock, bool waits,
                          MartletFreshness *freshness);
 bool martlet_rows_lock_ahead(MartletRef writer, const int64_t *handles, int count, bool deletes);
+// Each table has `count` rows. `covered` says how many come before the first that may have to wait.
+bool martlet_rows_lock_selected(const MartletSelectedRows *tables, int table_count, int count,
+                                int *covered);
 // Leaves the search for duplicates to the commit.
 bool martlet_writer_postpone_checks(MartletRef writer);
 // Says that a COPY is going to commit in parts, or that it has ended before the first one.

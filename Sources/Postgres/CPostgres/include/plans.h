@@ -28,6 +28,7 @@ enum {
     PLAN_IS_EXACT, // the path selects exactly the rows that the conditions select
     PLAN_IS_PART,  // the last condition of the plan is Access.part
     PLAN_READS_AHEAD,
+    PLAN_LOCKS_AHEAD, // no function can tell that a FOR clause locks several rows at once
     PLAN_MEMBERS
 };
 
@@ -137,6 +138,8 @@ void explain_selection(const ForeignScan *plan, const Table *table, ExplainState
 typedef struct Lookahead Lookahead;
 // Whether no function could tell that rows are read before the plan needs them.
 bool may_read_ahead(PlannerInfo *root);
+// The same for rows that are also locked.
+bool may_lock_ahead(PlannerInfo *root);
 // Call this while the executor starts a scan that depends on outer rows.
 void request_lookahead(EState *estate);
 TupleTableSlot *next_ahead(Lookahead *lookahead);

@@ -182,6 +182,14 @@ typedef enum {
     TAKE_FOR_KEY_SHARE,
 } MartletRowLock;
 
+// See SelectedRows: the next rows of one table of a FOR clause.
+typedef struct {
+    MartletRef writer;
+    const int64_t *handles;
+    MartletRowLock lock;
+    bool skips_busy_rows;
+} MartletSelectedRows;
+
 typedef struct {
     int path;
     uint32_t command;

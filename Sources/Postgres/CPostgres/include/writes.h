@@ -39,6 +39,11 @@ Writer *writer_above(PlanState *source);
 void read_row(Writer *writer, int64 handle, TupleTableSlot *slot);
 // The lock that a statement takes for the rows of an entry of its range table, if any.
 MartletRowLock lock_of_rows(const EState *estate, Index entry);
+MartletRowLock lock_of_clause(const ExecRowMark *mark);
+// The writer that locks the rows of one table for a FOR clause.
+Writer *writer_of_mark(EState *estate, ExecRowMark *mark);
+// The handle that a row of a plan has in this column.
+int64 handle_in(TupleTableSlot *slot, AttrNumber column);
 // A row that is skipped because it is locked counts as deleted.
 MartletFreshness lock_row(Writer *writer, int64_t *handle, MartletRowLock lock,
                           LockWaitPolicy policy);
@@ -54,12 +59,21 @@ TupleTableSlot *upsert(Writer *writer, TupleTableSlot *slot);
 
 // Candidates.c
 // Locks a prefix of the given rows, and returns its length. The last call has no rows.
-typedef int LockAhead(Writer *writer, TupleTableSlot **slots, int count);
+typedef int LockAhead(void *owner, TupleTableSlot **slots, int count);
 // Whether no expression of a statement can tell that its plan runs ahead of its writes.
 bool may_run_ahead(PlannerInfo *root);
+bool has_locking_clause(const PlannedStmt *whole);
 // The plan stays in step with the writes unless `runs_ahead` is set and the triggers allow it.
 Candidates *open_candidates(Writer *writer, LockAhead *lock_ahead, bool runs_ahead);
-TupleTableSlot *next_candidate(Candidates *rows);
+// The same for the source of a FOR clause.
+Candidates *open_selected_candidates(PlanState *source, LockAhead *lock_ahead, void *owner);
+// The caller is going to take at least `wanted` rows, if the plan has them.
+TupleTableSlot *next_candidate(Candidates *rows, int wanted);
+
+// SelectedRows.c
+// Call the first function after the start of an executor, and the second before each of its runs.
+void prepare_locking_clause(QueryDesc *query);
+void note_fetch(const EState *estate, uint64 count);
 
 // PlainTriggers.c
 // Whether the triggers that run between the rows of a statement only compute values for their row.

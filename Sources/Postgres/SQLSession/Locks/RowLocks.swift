@@ -154,7 +154,7 @@ package final class RowLocks {
         for (key, grant) in zip(keys, grants) {
             let name = LockName(key: key, strength: mode.strength)
             guard case .locked(let row) = grant, try isWanted(rows.count, row),
-                try mirrors.take(name, isExplicit: false, milliseconds: 0)
+                try mirrors.take(name, isExplicit: mode.isExplicit, milliseconds: 0)
             else { break }
             rows.append(row)
         }
