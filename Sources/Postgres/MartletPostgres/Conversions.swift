@@ -104,7 +104,8 @@ func exported(_ table: Table, number: Int64) throws(SQLError) -> MartletDescript
         return MartletPath(
             name: try exported(path.name), column_count: Int32(path.columns.count),
             columns: try exported(path.columns) { Int32($0) }, is_unique: path.isUnique,
-            is_ready: path.isReady,
+            is_ready: path.isReady, sorts_numbers: path.sortsNumbers,
+            has_null_rows: path.hasNullRows, is_outdated: path.isOutdated,
             constraint: constraint.map { $0 == .primary ? FOR_PRIMARY_KEY : FOR_UNIQUE }
                 ?? FOR_NO_CONSTRAINT, clauses: try exported(path.clauses))
     }

@@ -202,6 +202,7 @@ func changeTable(
 extension SchemaChange {
     fileprivate func perform(_ request: MartletChange, on table: Table) throws(SQLError) -> Table {
         let name = request.name.map(Bytes.init(c:))
+        let newName = request.new_name.map(Bytes.init(c:)) ?? []
         let constraint: TableDescription.Constraint? =
             request.constraint == FOR_NO_CONSTRAINT
             ? nil : request.constraint == FOR_PRIMARY_KEY ? .primary : .unique
@@ -223,6 +224,8 @@ extension SchemaChange {
         case CHANGE_ADOPT_INDEX: return try adopt(name ?? [], for: constraint, in: table)
         case CHANGE_FILL_INDEX: try fill(name ?? [], of: table)
         case CHANGE_FINISH_INDEX: return try finish(name ?? [], of: table)
+        case CHANGE_CONVERT_INDEX: return try convert(name ?? [], through: newName, in: table)
+        case CHANGE_REPLACE_INDEX: return try replace(name ?? [], by: newName, in: table)
         case CHANGE_DROP_INDEX: return try dropIndex(name ?? [], from: table)
         case CHANGE_REWORD_INDEX:
             return try reword(name ?? [], as: IndexClauses(request.clauses), in: table)
@@ -236,9 +239,7 @@ extension SchemaChange {
             return try replaceTrigger(name, by: request.new_name.map(Bytes.init(c:)), in: table)
         case CHANGE_TRUNCATE: return try truncate(table, restartsSequences: false)
         case CHANGE_TRUNCATE_AND_RESTART: return try truncate(table, restartsSequences: true)
-        case CHANGE_RENAME_KEY:
-            return try renameKey(
-                name ?? [], to: request.new_name.map(Bytes.init(c:)) ?? [], in: table)
+        case CHANGE_RENAME_KEY: return try renameKey(name ?? [], to: newName, in: table)
         case CHANGE_RENAME: return try rename(table, to: name ?? [])
         case CHANGE_INITIAL_VALUE: return try setInitialValue(SQLCell(request.value), in: table)
         case CHANGE_RESTORE_LAYOUT:

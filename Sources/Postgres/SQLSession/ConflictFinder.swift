@@ -129,7 +129,9 @@ package final class ConflictFinder {
             let own = table.key(table.paths[0], of: cells)
             var unique: [UniqueKey] = table.paths[0].isUnique ? [(table.paths[0], own)] : []
             for index in table.indexes where index.isUnique {
-                if let key = try table.entry(in: index, of: cells, rowKey: own) {
+                if let key = try table.entry(in: index, of: cells, rowKey: own),
+                    index.isUnique(at: key)
+                {
                     unique.append((index, key))
                 }
             }

@@ -48,11 +48,13 @@ struct KeySelection {
         let equalities = conditions.prefix { [.equal, .paired, .null].contains($0.test) }
         var choices = [(stem: stem, number: 0)]
         for condition in equalities {
-            let encoding = table.encoding(of: condition.element, in: path)
+            func segment(_ value: SQLCell) -> Bytes {
+                table.segment(value, of: condition.element, in: path)
+            }
             let segments: [Bytes?] =
                 condition.test == .null
-                ? [encoding.segment(.null)]
-                : condition.alternatives.map { $0[0] == .null ? nil : encoding.segment($0[0]) }
+                ? [segment(.null)]
+                : condition.alternatives.map { $0[0] == .null ? nil : segment($0[0]) }
             choices = choices.flatMap { stem, own in
                 (condition.test == .paired ? own..<own + 1 : segments.indices).compactMap {
                     number in segments[number].map { (stem + $0 + [ascii("/")], number) }
@@ -61,7 +63,7 @@ struct KeySelection {
             if choices.count == 1 { stem = choices[0].stem }
         }
         let stems = choices.map(\.stem)
-        if path.isUnique, equalities.count == path.width {
+        if equalities.count == path.width, stems.allSatisfy({ path.isUnique(at: Key($0)) }) {
             keys = stems.map { Key($0.dropLast()) }.filter { $0.bytes.count <= Limits.keyBytes }
             return
         }
@@ -120,7 +122,7 @@ struct KeySelection {
     ) -> [KeyRange] {
         guard let value = row.first, value != .null else { return [] }
         let encoding = table.encoding(of: element, in: path)
-        let key = stem + encoding.segment(value)
+        let key = stem + table.segment(value, of: element, in: path)
         var (ranges, equal) = ([KeyRange](), Self.range(key, key + [ascii("0")]))
         if !isOrdered(element), case .bytes(var text) = value {
             while encoding == .padded, text.last == ascii(" ") { text.removeLast() }
@@ -150,14 +152,16 @@ struct KeySelection {
 
     private func isOrdered(_ element: Int) -> Bool { unordered & (1 << element) == 0 }
 
-    /// Whether a key ends with the segment of this element.
-    private func isLast(_ element: Int) -> Bool { path.isUnique && element == path.width - 1 }
+    /// Whether a key with this beginning ends with the segment of this element.
+    private func isLast(_ element: Int, after start: Bytes) -> Bool {
+        element == path.width - 1 && path.isUnique(at: Key(start))
+    }
 
     private func notNull(_ element: Int, after stem: Bytes) -> [KeyRange] {
         let all = Self.range(prefix: stem)
         let isNotNull =
             !path.clauses.isComputed && table.description.columns[path.columns[element]].isNotNull
-        if isNotNull || (path.isUnique && !path.clauses.hasEqualNulls) { return [all] }
+        if isNotNull || path.omitsNulls { return [all] }
         let before = Self.range(stem, stem + "~".utf8)
         let after = KeyRange(start: Key(bound: stem + "~0".utf8), end: all.end)
         return isOrdered(element) ? [before] : [before, after]
@@ -165,7 +169,7 @@ struct KeySelection {
 
     /// The keys whose text ends here.
     private func ending(_ start: Bytes, in element: Int) -> KeyRange {
-        isLast(element)
+        isLast(element, after: start)
             ? Self.range(start, start + "-".utf8) : Self.range(start + "/".utf8, start + "0".utf8)
     }
 
@@ -177,7 +181,7 @@ struct KeySelection {
         func escaped(_ byte: Int) -> Bytes {
             start + (byte < 256 ? Encoding.escaped(UInt8(byte)) : [0x7F])
         }
-        let runs = isLast(element) ? [0x2D..<0x7E] : [0x2D..<0x2F, 0x30..<0x7E]
+        let runs = isLast(element, after: start) ? [0x2D..<0x7E] : [0x2D..<0x2F, 0x30..<0x7E]
         return (runs + [0x7F..<256]).map(bytes.clamped).filter { !$0.isEmpty }.map {
             KeyRange(start: Key(bound: start + [UInt8($0.lowerBound)]), end: plain($0.upperBound))
         } + [Self.range(escaped(bytes.lowerBound), escaped(bytes.upperBound))]

@@ -15,14 +15,32 @@ package final class Table: Sendable {
         package let clauses: IndexClauses
         /// The positions of the columns on which the entries of an index depend.
         package let inputs: [Int]
+        /// Whether it has the second `EntryFormat`, and whether a `REINDEX` would give it that.
+        package let sortsNumbers: Bool
+        package let isOutdated: Bool
 
         init(
             name: Bytes, columns: [Int], isUnique: Bool, isReady: Bool, prefix: Key,
-            clauses: IndexClauses = IndexClauses(), inputs: [Int] = []
+            clauses: IndexClauses = IndexClauses(), inputs: [Int] = [],
+            sortsNumbers: Bool = false, isOutdated: Bool = false
         ) {
             (self.name, self.columns, self.prefix) = (name, columns, prefix)
             (self.isUnique, self.isReady) = (isUnique, isReady)
             (self.clauses, self.inputs) = (clauses, inputs)
+            (self.sortsNumbers, self.isOutdated) = (sortsNumbers, isOutdated)
+        }
+
+        /// Whether a unique index has entries for its rows with a NULL. They end with the row key.
+        package var hasNullRows: Bool { sortsNumbers && isUnique && !clauses.hasEqualNulls }
+        var omitsNulls: Bool { isUnique && !clauses.hasEqualNulls && !hasNullRows }
+
+        /// Whether no other row may have the values of this key, or of a key with this beginning.
+        func isUnique(at key: Key) -> Bool {
+            guard hasNullRows else { return isUnique }
+            // Any other tilde than that of a NULL is followed by hexadecimal digits.
+            return !zip(key.bytes, key.bytes.dropFirst()).contains {
+                $0 == (ascii("~"), ascii("/"))
+            }
         }
 
         /// Whether a foreign key can refer to it.
@@ -91,7 +109,10 @@ package final class Table: Sendable {
                 Path(
                     name: index.name, columns: columns, isUnique: index.isUnique,
                     isReady: index.isReady, prefix: prefix, clauses: index.clauses,
-                    inputs: index.clauses.isDeclared ? [] : try resolve(index.inputs)))
+                    inputs: index.clauses.isDeclared ? [] : try resolve(index.inputs),
+                    sortsNumbers: index.entryFormat == .second,
+                    isOutdated: index.entryFormat == .first
+                        && description.bestFormat(for: index) == .second))
         }
         self.schema = schema
         self.text = text
@@ -137,9 +158,19 @@ package final class Table: Sendable {
         key += path.prefix.bytes
         for (number, value) in zip(0..<path.width, values) {
             if number > 0 { key.append(ascii("/")) }
-            encoding(of: number, in: path).append(value, toKey: &key)
+            let encoding = encoding(of: number, in: path)
+            if encoding.isNumber {
+                key += segment(value, of: number, in: path)
+            } else {
+                encoding.append(value, toKey: &key)
+            }
         }
         return Key(key)
+    }
+
+    func segment(_ value: SQLCell, of element: Int, in path: Path) -> Bytes {
+        let encoding = encoding(of: element, in: path)
+        return path.sortsNumbers ? encoding.sortedSegment(value) : encoding.segment(value)
     }
 
     func encoding(of element: Int, in path: Path) -> Encoding {
@@ -167,7 +198,7 @@ package final class Table: Sendable {
         key(path, leading: path.columns.lazy.map { cells[$0] })
     }
 
-    /// The key of a row's entry in an index. A unique one usually has none for a row with a NULL.
+    /// The key of a row's entry in an index. It ends with the row key, unless it is unique.
     func entry(in index: Path, of cells: [SQLCell], rowKey: Key) throws(SQLError) -> Key? {
         if index.clauses.isDeclared { return nil }
         if let predicate = index.clauses.predicate,
@@ -175,16 +206,18 @@ package final class Table: Sendable {
         {
             return nil
         }
-        guard index.isUnique else {
-            let suffix = rowKey.bytes.dropFirst(rowPrefix.bytes.count)
-            var entry = key(index, of: cells)
-            entry.bytes.append(ascii("/"))
-            entry.bytes += suffix
-            return entry
+        var entry: Key
+        if index.isUnique {
+            let values = try values(in: index, of: cells)
+            entry = key(index, leading: values)
+            if index.clauses.hasEqualNulls || !values.contains(.null) { return entry }
+            guard index.hasNullRows else { return nil }
+        } else {
+            entry = key(index, of: cells)
         }
-        let values = try values(in: index, of: cells)
-        guard index.clauses.hasEqualNulls || !values.contains(.null) else { return nil }
-        return key(index, leading: values)
+        entry.bytes.append(ascii("/"))
+        entry.bytes += rowKey.bytes.dropFirst(rowPrefix.bytes.count)
+        return entry
     }
 
     func entry(in index: Path, of row: StoredRow) throws(SQLError) -> Key? {
@@ -213,7 +246,7 @@ package final class Table: Sendable {
     package func columns(in key: Key) -> [Bytes]? {
         paths.first { key.bytes.starts(with: $0.prefix.bytes) }.map { path in
             let own = path.clauses.isComputed ? path.inputs : path.columns
-            return (own + (path.isUnique ? [] : paths[0].columns)).map {
+            return (own + (path.isUnique(at: key) ? [] : paths[0].columns)).map {
                 description.columns[$0].name
             }
         }

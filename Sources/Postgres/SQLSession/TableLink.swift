@@ -82,9 +82,9 @@ package final class TableLink: Equatable, Sendable {
         var best = (path: 0, order: [Int]())
         for (number, path) in table.paths.enumerated()
         where path.isReady && !path.clauses.isPartial {
-            // An entry has to move with each column of the key. A unique index omits NULLs.
+            // An entry has to move with each column of the key. A unique index may omit NULLs.
             let hasAllChildren = path.columns.allSatisfy {
-                !path.isUnique || columns.contains($0) || table.description.columns[$0].isNotNull
+                !path.omitsNulls || columns.contains($0) || table.description.columns[$0].isNotNull
             }
             guard number == 0 || (hasAllChildren && columns.allSatisfy(path.columns.contains))
             else { continue }

@@ -104,8 +104,8 @@ package final class TableWriter {
 
     /// The existing row with which the prepared insertion conflicts.
     package func findConflict() throws(SQLError) -> StoredRow? {
-        let keys = (prepared?.moves ?? []).filter(\.path.isUnique).compactMap { move in
-            move.to.map { (move.path, $0) }
+        let keys = (prepared?.moves ?? []).compactMap { move in
+            move.to.flatMap { move.path.isUnique(at: $0) ? (move.path, $0) : nil }
         }
         guard let result = try conflicts?.conflict(of: keys) else { return nil }
         free = result.free
@@ -130,12 +130,12 @@ package final class TableWriter {
             if let from = move.from, from != move.to, from.bytes.count <= Limits.keyBytes,
                 try isOwned(from, in: move.path, change, stamp)
             {
-                if number > 0, move.path.isUnique { unlocked.append(from) }
+                if number > 0, move.path.isUnique(at: from) { unlocked.append(from) }
                 try transaction.buffer.append(.write(from, nil), at: stamp)
             }
             guard let to = move.to, let new = change.new else { continue }
             let isKept = move.from == to ? try isOwned(to, in: move.path, change, stamp) : false
-            if move.path.isUnique, !isKept {
+            if move.path.isUnique(at: to), !isKept {
                 try claim(to, in: move.path, for: change.cells, at: stamp)
             }
             try transaction.buffer.append(
@@ -339,7 +339,7 @@ package final class TableWriter {
     private func isOwned(
         _ key: Key, in path: Table.Path, _ change: Change, _ stamp: Stamp
     ) throws(SQLError) -> Bool {
-        guard path.isUnique, !path.isReady else { return true }
+        guard !path.isReady, path.isUnique(at: key) else { return true }
         let entry = try transaction.newest([key], of: table)[0]
         if transaction.buffer.change(of: key) == nil {
             let expectation = entry?.version.map(KeyDemand.version) ?? .absent

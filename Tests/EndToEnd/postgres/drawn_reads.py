@@ -5,6 +5,9 @@ import random
 from sessions import literal
 
 OWNERS = 3000
+#: The numbers that every thousandth item has, and that a comparison may have.
+EXTREMES = ["NaN", "Infinity", "-Infinity", "-0", "0.0"]
+RARE = f"(ARRAY{EXTREMES})[n % 1000]"
 #: The values of the item with the number n. Times pass the change to summer time in Berlin.
 COLUMNS = {
     "id": ("int PRIMARY KEY", "n - 100"),
@@ -28,13 +31,21 @@ COLUMNS = {
     "token": ("uuid", "md5(nullif(n, 11)::text)::uuid"),
     "clock": ("time", "time '00:00' + n * interval '0.25 s'"),
     "ratio": ("real", "n / 4.0"),
+    "price": (
+        "numeric",
+        f"coalesce({RARE}::numeric, round(nullif(n / 2 - 900, 5) / 8.0, n % 2 + 3))",
+    ),
+    "weight": ("float8", f"coalesce({RARE}::float8, nullif(n % 2 * 2 - 1, n) * 1.01 ^ (n - 3000))"),
+    "team": ("int", "nullif(n / 6, 11)"),
+    "badge": ('text COLLATE "C"', "(ARRAY['a', 'a-', 'a b', ''])[n % 6]"),
 }
 #: The columns of each index, in the order that its statements use.
 INDEXES = [
     "id", "owner, at DESC", "rank DESC, id", "at, id", "seen", "day NULLS FIRST, rank", "open, id",
     "path", "tag, owner", "rank, tag DESC NULLS LAST", "code", "data", "token", "clock", "ratio",
+    "price DESC, id", "weight", "team, badge",
 ]  # fmt: skip
-UNIQUE = ("path", "token")
+UNIQUE = ("path", "token", "team, badge")
 TIMES = ("at", "seen", "day")
 ZONES = ["UTC", "Europe/Berlin", "America/Sao_Paulo", "Asia/Kolkata"]
 VALUES = ", ".join(value for _, value in COLUMNS.values())
@@ -77,7 +88,9 @@ class Statements:
         if column in TIMES:
             value = self.pick(*[value] * 12, "infinity", "-infinity", "2026-03-29 02:30")
             return f"{literal(value)}::timestamptz::{self.pick('date', 'timestamp', 'timestamptz')}"
-        if column in ("path", "tag"):
+        if column in ("ratio", "price", "weight"):
+            value = self.pick(*[value] * 20, *EXTREMES)
+        if column in ("path", "tag", "badge"):
             value = self.pick(value, value, value[:-1], value + self.pick(*" -/a~é"), value * 90)
         kinds = {"id": "::int8", "rank": "::int4", "ratio": "::float8", "tag": "::name"}
         return literal(value) + self.pick("", kinds.get(column, ""))
@@ -148,12 +161,14 @@ class Statements:
         first = self.random.randrange(OWNERS)
         owners = f"o.id BETWEEN {first} AND {first + self.random.randrange(12)}"
         side = self.pick("", "LEFT")
+        lock = f"FOR {self.pick('UPDATE', 'UPDATE', 'NO KEY UPDATE', 'SHARE', 'KEY SHARE')}"
+        lock += self.pick("", "", " NOWAIT", " SKIP LOCKED")
         number = self.random.randrange(1, self.items + 20)
         return self.pick(
             *[f"SELECT count(*), sum(id), min(path) FROM items WHERE {where}"] * 3,
             *[f"SELECT {columns} {page}"] * 5,
             f"SELECT count(*) FROM items WHERE {where}",
-            f"SELECT {columns} FROM items WHERE {where} ORDER BY {order} LIMIT 5 FOR UPDATE",
+            f"SELECT {columns} FROM items WHERE {where} ORDER BY {order} LIMIT {limit} {lock}",
             f"SELECT i.id, name FROM {few} i {side} JOIN owners o ON o.id = owner ORDER BY 1",
             f"SELECT id, (SELECT name FROM owners WHERE id = owner) FROM {few} i ORDER BY 1",
             self.pick(

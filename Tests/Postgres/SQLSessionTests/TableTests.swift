@@ -4,7 +4,7 @@ import SQLSession
 import Testing
 
 struct TableTests {
-    @Test func aNewTableIsStoredInTheReleasedFormat() throws {
+    @Test func aNewTableKeepsItsStoredFormat() throws {
         let empty = Step.succeeded(#"{"entries":[]}"#)
         let unrecorded = Step.succeeded(#"{"entries":[]},{"entries":[]}"#)
         let nodes = ScriptedTransport([
@@ -24,7 +24,10 @@ struct TableTests {
                 constraint: constraint)
             table = try change.add(index, to: table)
         }
-        let created = Users.description.dropLast() + #","id":"name1"}"#
+        let created =
+            Users.description.dropLast().replacing(
+                #""segment":"email_key""#, with: #""entries":{"format":2,"segment":"email_key"}"#)
+            + #","id":"name1"}"#
         #expect(text(table.text) == created)
         try transaction.commit()
 

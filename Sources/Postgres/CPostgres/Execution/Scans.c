@@ -279,7 +279,8 @@ static void explain_scan(ForeignScanState *node, ExplainState *es) {
     int number = planned(plan, PLAN_PATH);
     const MartletPath *path = &table->paths[number];
     int width = Max(path->column_count, path->clauses.encodings.count);
-    bool is_lookup = path->is_unique && planned(plan, PLAN_EQUAL_COUNT) == width;
+    bool is_lookup =
+        planned(plan, PLAN_EQUAL_COUNT) == width && has_unique_values(path, key_tests_of(plan));
     bool is_bounded = planned_key_tests(plan) != NIL;
     const char *extent = is_lookup ? "lookup" : is_bounded ? "range" : "scan";
     const char *method = number > 0   ? psprintf("index %s using %s", extent, path->name)

@@ -38,6 +38,13 @@ List *key_tests_of(const ForeignScan *plan) {
     return tests;
 }
 
+bool has_unique_values(const MartletPath *path, List *tests) {
+    ListCell *cell;
+    foreach (cell, path->has_null_rows ? tests : NIL)
+        if (((KeyTest *)lfirst(cell))->test == TEST_NULL) return false;
+    return path->is_unique;
+}
+
 // The range of column values that may equal a given value of another type. Column values below the
 // range are less than the given value, and those above it are greater.
 typedef struct {

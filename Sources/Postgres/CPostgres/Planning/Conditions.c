@@ -263,9 +263,9 @@ bool narrows(PlannerInfo *root, RelOptInfo *rel, RestrictInfo *clause, const Col
     return match_of(root, rel, clause, &position, 1);
 }
 
-// A unique index has no entry for a row with a NULL.
+// A unique index in the first format has no entry for a row with a NULL.
 static bool misses_nulls(const Table *table, const MartletPath *path, int element) {
-    return path->is_unique && !path->clauses.has_equal_nulls &&
+    return path->is_unique && !path->clauses.has_equal_nulls && !path->has_null_rows &&
            !table->columns[path->columns[element]].is_not_null;
 }
 
@@ -385,5 +385,5 @@ bool is_exact(RelOptInfo *rel, const Access *access, List *clauses) {
 
 bool is_lookup(const Table *table, const Access *access) {
     const MartletPath *path = &table->description.paths[access->path];
-    return path->is_unique && access->equal_count == path->column_count;
+    return access->equal_count == path->column_count && has_unique_values(path, access->tests);
 }

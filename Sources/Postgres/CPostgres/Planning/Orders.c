@@ -9,7 +9,7 @@
 bool is_ordered(const Column *column) {
     return column->encoding == AS_INTEGER || column->encoding == AS_DATE ||
            column->encoding == AS_TIMESTAMP || column->encoding == AS_BOOLEAN ||
-           column->type == UUIDOID || column->type == MACADDROID;
+           column->type == UUIDOID || column->type == MACADDROID || column->is_sorted_number;
 }
 
 bool sorts_as_text(const Column *column, Oid collation) {

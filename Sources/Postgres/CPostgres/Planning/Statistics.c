@@ -60,14 +60,18 @@ static IndexOptInfo *unique_index(RelOptInfo *rel, const Table *table, const Mar
     return index;
 }
 
+static int add_column(Table *table, Column column, int *count) {
+    table->columns = repalloc(table->columns, sizeof(Column) * (*count + 1));
+    table->columns[*count] = column;
+    return (*count)++;
+}
+
 // The position of the column that stands for an element of an index. An expression gets a further
 // column behind those of the table, so that the planner treats both alike.
 static int element_position(Table *table, Node *element, int *count) {
     for (int i = 0; IsA(element, Var) && i < table->description.column_count; i++)
         if (table->columns[i].number == ((Var *)element)->varattno) return i;
-    table->columns = repalloc(table->columns, sizeof(Column) * (*count + 1));
-    table->columns[*count] = column_for(element);
-    return (*count)++;
+    return add_column(table, column_for(element), count);
 }
 
 static void add_expressions(Table *table, MartletPath *path, Index entry, int *count) {
@@ -79,6 +83,19 @@ static void add_expressions(Table *table, MartletPath *path, Index entry, int *c
     }
     path->columns = positions;
     path->column_count = texts.count;
+}
+
+// A number gets a further column too, because the row key or another index may not sort it.
+static void add_sorted_numbers(Table *table, MartletPath *path, int *count) {
+    int *positions = palloc(sizeof(int) * path->column_count);
+    for (int i = 0; i < path->column_count; i++) {
+        Column column = table->columns[path->columns[i]];
+        column.is_sorted_number = column.encoding == AS_DECIMAL || column.encoding == AS_FLOAT32 ||
+                                  column.encoding == AS_FLOAT64;
+        positions[i] = path->columns[i];
+        if (column.is_sorted_number) positions[i] = add_column(table, column, count);
+    }
+    path->columns = positions;
 }
 
 static void describe_relation(PlannerInfo *root, Oid oid, bool is_parent, RelOptInfo *rel) {
@@ -102,6 +119,7 @@ static void describe_relation(PlannerInfo *root, Oid oid, bool is_parent, RelOpt
             add_expressions(table, path, rel->relid, &column_count);
         else if (path->is_unique && !path->clauses.predicate)
             rel->indexlist = lappend(rel->indexlist, unique_index(rel, table, path));
+        if (path->sorts_numbers) add_sorted_numbers(table, path, &column_count);
     }
 }
 

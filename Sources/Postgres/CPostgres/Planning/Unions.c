@@ -44,8 +44,8 @@ static void add_union(RelOptInfo *rel, List *paths, List *order) {
                                              rel->rows));
 }
 
-// A unique index has no entries for NULL. These rows sort last, so a scan for them can follow the
-// index, and a LIMIT seldom reaches it.
+// A unique index in the first format has no entries for NULL. These rows sort last, so a scan for
+// them can follow the index, and a LIMIT seldom reaches it.
 static void add_index_with_nulls(PlannerInfo *root, RelOptInfo *rel, int number) {
     Table *table = rel->fdw_private;
     const MartletPath *path = &table->description.paths[number];

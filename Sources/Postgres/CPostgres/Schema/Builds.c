@@ -17,6 +17,8 @@
 typedef struct {
     Oid relation;
     const char *index;
+    // The index that this one replaces when it is filled, or NULL.
+    const char *original;
     int milliseconds;
 } Step;
 
@@ -59,9 +61,12 @@ static void commit_step(Oid relation) {
 }
 
 static void change_index(const Step *step, MartletChangeKind kind) {
+    MartletChange change = {.kind = kind, .name = step->index};
+    if (kind == CHANGE_CONVERT_INDEX || kind == CHANGE_REPLACE_INDEX)
+        change.name = step->original, change.new_name = step->index;
     if (kind != CHANGE_FILL_INDEX) lock_when_idle(step->relation);
     PushActiveSnapshot(GetTransactionSnapshot());
-    change_table(step->relation, (MartletChange){.kind = kind, .name = step->index});
+    change_table(step->relation, change);
     PopActiveSnapshot();
 }
 
@@ -69,23 +74,33 @@ static void fill_and_finish(void *argument) {
     const Step *step = argument;
     change_index(step, CHANGE_FILL_INDEX);
     if (!path_named(read_table(step->relation), step->index)->is_ready)
-        change_index(step, CHANGE_FINISH_INDEX);
+        change_index(step, step->original ? CHANGE_REPLACE_INDEX : CHANGE_FINISH_INDEX);
 }
 
 static void drop_index(void *step) { change_index(step, CHANGE_DROP_INDEX); }
 
-void build_in_steps(Oid relation, const char *index, bool is_new) {
-    Step step = {relation, .index = index};
-    commit_step(relation);
+static void build(Step step, bool is_new) {
+    commit_step(step.relation);
     ErrorData *error = try_step(fill_and_finish, &step);
     if (!error) return;
     ErrorData *second = is_new ? try_step(drop_index, &step) : NULL;
     if (second)
-        ereport(WARNING, errmsg("the unfinished index \"%s\" remains", index),
+        ereport(WARNING, errmsg("the unfinished index \"%s\" remains", step.index),
                 errdetail_internal("%s", second->message),
                 errhint("Run REINDEX INDEX or DROP INDEX."));
-    commit_step(relation);
+    commit_step(step.relation);
     ReThrowError(error);
+}
+
+void build_in_steps(Oid relation, const char *index, bool is_new) {
+    build((Step){relation, .index = index}, is_new);
+}
+
+void convert_in_steps(Oid relation, const char *index, const char *copy) {
+    Step step = {relation, .index = copy, .original = index};
+    commit_step(relation);
+    change_index(&step, CHANGE_CONVERT_INDEX);
+    if (path_named(read_table(relation), copy)) build(step, true);
 }
 
 // The end of each transaction deletes the unused keys, and so frees a prefix for the next step.

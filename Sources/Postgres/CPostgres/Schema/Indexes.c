@@ -315,6 +315,26 @@ bool handle_drop_index(const Command *command, DropStmt *statement) {
     return true;
 }
 
+// PostgreSQL's name for the copy of an index. That of an interrupted REINDEX is used again.
+static const char *name_of_copy(Oid relation, const char *index) {
+    for (int number = 0;; number++) {
+        CHECK_FOR_INTERRUPTS();
+        char *name = makeObjectName(index, NULL, number ? psprintf("ccnew%d", number) : "ccnew");
+        const MartletPath *left = path_named(read_table(relation), name);
+        if (left ? !left->is_ready && !left->clauses.method : !is_taken(relation, name))
+            return name;
+    }
+}
+
+static void reindex_in_steps(Oid relation, const char *name) {
+    // The conversion of an earlier index may have used this one up.
+    const MartletPath *path = path_named(read_table(relation), name);
+    if (path && path->is_outdated)
+        convert_in_steps(relation, name, name_of_copy(relation, name));
+    else if (path)
+        build_in_steps(relation, name, false);
+}
+
 bool handle_reindex(ReindexStmt *statement) {
     NamedIndex index = {0};
     if (statement->kind == REINDEX_OBJECT_SCHEMA && is_martlet_server(statement->name))
@@ -334,7 +354,7 @@ bool handle_reindex(ReindexStmt *statement) {
     const MartletDescription *table = &read_table(index.relation)->description;
     for (int i = 1; i < table->path_count; i++)
         if ((!name || strcmp(name, table->paths[i].name) == 0) && !table->paths[i].clauses.method)
-            build_in_steps(index.relation, table->paths[i].name, false);
+            reindex_in_steps(index.relation, table->paths[i].name);
     return true;
 }
 

@@ -70,6 +70,8 @@ typedef struct {
     bool is_not_null;
     // Only for the planner: the expression of an index that this stands for. It has no number.
     Node *expression;
+    // Only for the planner: this stands for a number in an index that sorts numbers.
+    bool is_sorted_number;
 } Column;
 
 // Its columns are in the order of the description.
@@ -292,6 +294,8 @@ bool handle_vacuum(const Command *command, VacuumStmt *statement);
 void lock_when_idle(Oid relation);
 // Commits, then fills or repairs an index. A new one is dropped if that fails.
 void build_in_steps(Oid relation, const char *index, bool is_new);
+// Gives an index the current format. A large one is built again under the name `copy`.
+void convert_in_steps(Oid relation, const char *index, const char *copy);
 // Deletes unused keys, and for VACUUM FULL restores the plain layout. It commits.
 void vacuum_table(RangeVar *name, bool is_full);
 

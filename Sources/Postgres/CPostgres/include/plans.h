@@ -129,6 +129,8 @@ List *order_by(RelOptInfo *rel, Access *access, List *wanted);
 // Returns the integers for a plan, and appends the values.
 List *flatten_key_tests(List *tests, List **values);
 List *key_tests_of(const ForeignScan *plan);
+// Whether tests that fix all elements of a path select one row for each combination of values.
+bool has_unique_values(const MartletPath *path, List *tests);
 // `values` has an ExprState for each value of the tests.
 MartletSelection evaluate_selection(List *tests, uint32 unordered, List *values,
                                     ExprContext *context);

@@ -69,6 +69,8 @@ typedef struct {
     int column_count;
     const int *columns;
     bool is_unique, is_ready;
+    // See Table.Path.
+    bool sorts_numbers, has_null_rows, is_outdated;
     MartletConstraint constraint;
     MartletClauses clauses;
 } MartletPath;
@@ -241,6 +243,8 @@ typedef enum {
     CHANGE_ADOPT_INDEX,      // name, constraint
     CHANGE_FILL_INDEX,       // name
     CHANGE_FINISH_INDEX,     // name
+    CHANGE_CONVERT_INDEX,    // name, and new_name for its copy
+    CHANGE_REPLACE_INDEX,    // the same
     CHANGE_DROP_INDEX,       // name
     CHANGE_REWORD_INDEX,     // name, clauses
     CHANGE_REINDEX,          // name, or none for all

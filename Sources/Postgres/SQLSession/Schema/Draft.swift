@@ -65,7 +65,9 @@ final class Draft {
         var writes = WriteBuffer()
         try writes.append(.expect(isOwned.key, isOwned.expectation), at: Stamp())
         for entry in batch {
-            if entry.path.isUnique { try writes.append(.expect(entry.key, .absent), at: Stamp()) }
+            if entry.path.isUnique(at: entry.key) {
+                try writes.append(.expect(entry.key, .absent), at: Stamp())
+            }
             try writes.insert(entry, of: table, at: Stamp())
         }
         try commit(writes)

@@ -33,6 +33,7 @@ extension SchemaChange {
         }
         var index = index
         if index.clauses.isDeclared { index.isReady = false }
+        index.entryFormat = new.bestFormat(for: index)
         let stem = new.name + "_".utf8
         if index.name.starts(with: stem), index.name.count > stem.count {
             index.segment = Bytes(index.name.dropFirst(stem.count))
@@ -119,7 +120,7 @@ extension SchemaChange {
         return try publish(new, replacing: table)
     }
 
-    /// Builds one index again, or all of them.
+    /// Builds one index again, or all of them, in the best format.
     package func reindex(_ name: Bytes?, of table: Table) throws(SQLError) -> Table {
         try table.checkIsUsable()
         try transaction.lock(table, at: stamp)
@@ -216,6 +217,7 @@ extension SchemaChange {
     ) throws(SQLError) -> Table {
         var ready = description
         ready.indexes[number].isReady = true
+        ready.indexes[number].entryFormat = ready.bestFormat(for: ready.indexes[number])
         let table = try publish(ready, replacing: old)
         let index = table.paths[number + 1]
         // The commit would also delete a draft among the indexes of a table that it empties.
@@ -326,10 +328,11 @@ extension SchemaChange {
             try WriteBuffer.checkSize(key, nil)
             entries.append((key, row))
         }
-        let stored = try batch.newest(index.isUnique ? entries.map(\.key) : [], of: nil)
-        for (position, (key, row)) in entries.enumerated() {
-            if index.isUnique {
-                let owner = batch.buffer.change(of: key)?.value ?? stored[position]?.value
+        var stored = try batch.newest(entries.map(\.key).filter(index.isUnique(at:)), of: nil)[...]
+        for (key, row) in entries {
+            if index.isUnique(at: key) {
+                let entry = stored.removeFirst()
+                let owner = batch.buffer.change(of: key)?.value ?? entry?.value
                 if owner == row.key.bytes { continue }
                 if let owner {
                     // Either row may have given up its value since it was read.

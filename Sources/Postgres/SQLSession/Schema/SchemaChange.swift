@@ -63,6 +63,11 @@ package struct SchemaChange {
                 new.indexes[at].clauses.usedColumns = renamed(new.indexes[at].clauses.usedColumns)
             }
         }
+        // Such an index has had no NULL yet, and a column that becomes a number gets new entries.
+        for (at, old) in table.description.indexes.enumerated()
+        where old.entryFormat == .first && table.description.bestFormat(for: old) == .first {
+            new.indexes[at].entryFormat = new.bestFormat(for: new.indexes[at])
+        }
         let (before, after) = (table.description.columns, new.columns)
         let removed = before.map(\.name).filter { name in
             name != rename?.from && !after.contains { $0.name == name }

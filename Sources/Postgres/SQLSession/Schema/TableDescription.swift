@@ -35,10 +35,19 @@ package struct TableDescription: Sendable {
 
     package enum Constraint: String, Sendable { case unique, primary }
 
+    /// The second format sorts `numeric` and floats, and gives a unique index entries for its rows
+    /// with a NULL. An index has it only where that makes a difference.
+    ///
+    /// An extension that knows only the first must not write such a table. It refuses an index
+    /// without the member `segment`, so the second format has that inside `entries`. The format of
+    /// the description stays, because the readers of rows outside SQL check it too.
+    enum EntryFormat: Int64, Sendable { case first = 1, second }
+
     package struct Index: Sendable {
         package var name: Bytes
         /// The part of its keys after the name of the table and a dot.
         var segment: Bytes
+        var entryFormat = EntryFormat.first
         var columns: [Bytes]
         package var isUnique: Bool
         /// The constraint that the index implements, if it was not made by `CREATE INDEX`.
@@ -60,13 +69,20 @@ package struct TableDescription: Sendable {
 
         fileprivate init?(_ json: JSON) {
             guard let object = json.object, let name = object["name"]?.string,
-                let segment = object["segment"]?.string, let columns = object["columns"]?.strings,
+                let segment = (object["entries"]?.object ?? object)["segment"]?.string,
+                let columns = object["columns"]?.strings,
                 let isUnique = object["unique"]?.bool, let clauses = IndexClauses(index: object),
                 clauses.isDeclared ? !isUnique : clauses.isComputed ? isUnique : !columns.isEmpty
             else { return nil }
             self.init(
                 name: name, columns: columns, isUnique: isUnique,
                 constraint: object["constraint"]?.word())
+            if let entries = object["entries"] {
+                guard entries.object?["format"]?.integer == EntryFormat.second.rawValue,
+                    object["segment"] == nil
+                else { return nil }
+                entryFormat = .second
+            }
             self.segment = segment
             self.clauses = clauses
             isReady = object["state"]?.string == Bytes("ready".utf8) && !clauses.isDeclared
@@ -75,7 +91,14 @@ package struct TableDescription: Sendable {
         fileprivate var json: JSON {
             var object = JSONMembers()
             object.add("name", JSON(string: name))
-            object.add("segment", JSON(string: segment))
+            if entryFormat == .first {
+                object.add("segment", JSON(string: segment))
+            } else {
+                var entries = JSONMembers()
+                entries.add("format", JSON(literal: entryFormat.rawValue))
+                entries.add("segment", JSON(string: segment))
+                object.add("entries", entries.json)
+            }
             object.add("columns", JSON(strings: columns))
             object.add("unique", JSON(literal: isUnique))
             if let constraint { object.add("constraint", JSON(string: constraint.rawValue)) }
@@ -169,6 +192,16 @@ package struct TableDescription: Sendable {
         self.checks = checks
         unvalidatedChecks = object["unvalidated"]?.strings ?? []
         return Set(self.columns.map(\.name)).count == columns.count
+    }
+
+    /// The format in which an index is built: the second, if its entries could differ in that.
+    func bestFormat(for index: Index) -> EntryFormat {
+        guard !index.clauses.isDeclared else { return .first }
+        let own = columns.filter { index.columns.contains($0.name) }
+        let encodings = index.clauses.isComputed ? index.clauses.encodings : own.map(\.encoding)
+        let allowsNulls = index.clauses.isComputed || own.contains { !$0.isNotNull }
+        let omitsNulls = index.isUnique && !index.clauses.hasEqualNulls && allowsNulls
+        return omitsNulls || encodings.contains(where: \.isNumber) ? .second : .first
     }
 
     /// The member of each column in a stored row.

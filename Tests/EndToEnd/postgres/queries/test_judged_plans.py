@@ -16,12 +16,10 @@ from sessions import Session
 ITEMS = 12000
 #: The short test has a quarter of the rows. A scan of them still exceeds the same limit.
 KEYS_MAX = ITEMS // 10
-#: The forms that the reference lists as slow: bounds and orders of floats, the NULLs of a unique
-#: column, and contradictions.
-SLOW = re.compile(
-    r"ratio(?: [<>B]|, id\) |\) )|[<>]=? ratio|ORDER BY ratio|token IS +NULL|ORDER BY token"
-    r"|WHERE (\w+) (?:=|IN|IS) .* AND \1 IS +(?:NULL|TRUE|FALSE)"
-)
+#: The forms that the reference lists as slow: contradictions.
+SLOW = re.compile(r"WHERE (\w+) (?:=|IN|IS) .* AND \1 IS +(?:NULL|TRUE|FALSE)")
+#: A statement that locks its rows may take a request for this many of them, beside these others.
+ROWS_PER_REQUEST, REQUESTS_MAX = 10, 8
 
 
 @contextmanager
@@ -88,6 +86,9 @@ def judge(tables, seed, count):
             rows = proxy.run(sql, statement)
             if rows != local.run(statement):
                 assert rows == without_indexes(local, statement), f"{begin}; {statement}"
+            locks = sum(path.startswith("/v1/txns?") or "txn=" in path for path in proxy.requests)
+            if " FOR " in statement and locks > len(rows) / ROWS_PER_REQUEST + REQUESTS_MAX:
+                slow.append(f"{locks} requests for {len(rows)} locks: {statement}")
             if visits < items / 100 and not SLOW.search(statement):
                 judged += 1
                 if proxy.keys >= KEYS_MAX:
@@ -106,6 +107,10 @@ def judge(tables, seed, count):
         "open AND id >= 1900 ORDER BY id LIMIT 700",
         "(rank = 0 OR id = 5943) ORDER BY rank, tag DESC NULLS LAST, id LIMIT 10",
         "(day, rank) IN (('infinity'::timestamptz, 0), ('2000-02-10'::timestamp, '0')) ORDER BY id",
+        "price < 'NaN' ORDER BY price DESC, id LIMIT 5",
+        "price BETWEEN -0.5 AND 2.00 ORDER BY price, id",
+        "team = 7 ORDER BY id",
+        "team IS NULL AND badge IS NULL ORDER BY id",
         "at BETWEEN SYMMETRIC '2026-04-03'::timestamp AND '-infinity' ORDER BY at, id LIMIT 9",
     ],
 )
