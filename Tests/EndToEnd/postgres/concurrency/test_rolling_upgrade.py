@@ -74,7 +74,10 @@ def test_no_write_is_lost_and_no_orphan_remains(sql, schema):
             try:
                 for node in cluster:
                     await_progress()
-                    cluster.restart(node, PROGRAM)
+                    node.stop()
+                    node.program = PROGRAM
+                    cluster.start([node])
+                    cluster.wait_until_settled()
                 await_progress()
             finally:
                 is_done.set()
