@@ -1,6 +1,7 @@
 """Draws skewed tables, indexes and queries, and spells them for Martlet and for SQLite."""
 
 import itertools
+import random
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
@@ -13,6 +14,8 @@ TYPES = {
     "score": "float64",
     "deleted": "int64",
 }
+#: SQLite has the elements of the list in a table of their own, whose primary key is their index.
+TYPES_WITH_LIST = TYPES | {"tags": "json"}
 COMPARISONS = {"eq": "=", "ne": "<>", "lt": "<", "le": "<=", "gt": ">", "ge": ">="}
 
 
@@ -41,6 +44,8 @@ class Condition(NamedTuple):
         literals = ", ".join(map(repr, self.constants))
         if self.op in COMPARISONS:
             return f"{self.name} {COMPARISONS[self.op]} {literals}"
+        if self.op == "contains":
+            return f"number IN (SELECT number FROM tags WHERE tag = {literals})"
         if self.op == "prefix":
             return f"{self.name} GLOB '{self.constants[0]}*'"
         tests = {"in": f"IN ({literals})", "is_null": "IS NULL", "not_null": "IS NOT NULL"}
@@ -55,7 +60,7 @@ class Index:
 
     def definition(self):
         columns = [
-            {"name": name, "type": TYPES[name], "descending": is_descending}
+            {"name": name, "type": TYPES_WITH_LIST[name], "descending": is_descending}
             for name, is_descending in self.columns
         ]
         return {"prefix": "r/", "columns": columns, "unique": self.is_unique}
@@ -85,7 +90,7 @@ class Query:
     def body(self):
         body = {
             "prefix": "r/",
-            "columns": [{"name": name, "type": kind} for name, kind in TYPES.items()],
+            "columns": [{"name": name, "type": kind} for name, kind in TYPES_WITH_LIST.items()],
             "where": [each.fields() for each in self.where],
             "where_any": [each.fields() for each in self.where_any],
             "order_by": [{"column": name, "descending": way} for name, way in self.order],
@@ -131,6 +136,18 @@ def draw_rows(draw, count):
         "deleted": with_nulls([draw.randrange(1000) for _ in range(count)], 0.998, 0.9),
     }
     return [dict(zip(columns, row, strict=True)) for row in zip(*columns.values(), strict=True)]
+
+
+def draw_tags(draw: random.Random, count: int) -> list[list[str]]:
+    """Each row has a tag of nearly all rows, one of a tenth of them, and a rare one."""
+    return [
+        [
+            "public" if draw.random() < 0.95 else "private",
+            f"topic{draw.randrange(10)}",
+            f"rare{draw.randrange(count // 10)}",
+        ]
+        for _ in range(count)
+    ]
 
 
 def draw_indexes(draw):
@@ -181,6 +198,17 @@ class Queries:
         if query.is_in_key_order and where[-1:] == [Condition("deleted", "not_null")]:
             return replace(query, limit=None, aggregate=("count", None))
         return query
+
+    def with_tags(self, tags: list[list[str]]) -> Query:
+        """Names two or three tags of a row in any order, or two rare ones as alternatives."""
+        draw = self.draw
+        own, other = (
+            [Condition("tags", "contains", (tag,)) for tag in row] for row in draw.sample(tags, 2)
+        )
+        result = self.result([], [Column("score", draw.random() < 0.5)])
+        if draw.random() < 0.2:
+            return Query((own[0],), (own[-1], other[-1]), **result)
+        return Query(tuple(draw.sample(own, draw.randint(2, 3))), **result)
 
     def result(self, rest, others):
         draw, columns = self.draw, rest + others

@@ -9,11 +9,13 @@ import functools
 import itertools
 import random
 import sqlite3
-from dataclasses import dataclass, field
+from collections.abc import Iterator
+from dataclasses import dataclass, field, replace
+from pathlib import Path
 
 import pytest
 from declared import declare, remove
-from drawn_queries import TYPES, Queries, Query, draw_indexes, draw_rows
+from drawn_queries import TYPES, Column, Index, Queries, Query, draw_indexes, draw_rows, draw_tags
 from harness import SEED, Cluster, guarantee
 from numbered_rows import key, read_pages, write
 
@@ -24,6 +26,9 @@ PARTS = range(1, 11)
 #: 16 rows count as one.
 WIDE = ROWS // 200
 WORK_PER_REGION = 4
+#: The runs of a query that may be slow after all rows have changed. Each costs at most two scans,
+#: so a single one cannot pass all replaced entries.
+RUNS_AFTER_CHANGES = 8
 
 
 class Fit:
@@ -166,15 +171,27 @@ class Judge:
     def __init__(self, cluster, sqlite, seed, regions):
         self.node, self.sqlite, self.seed, self.regions = cluster[0], sqlite, seed, regions
         self.draw, self.indexes = random.Random(seed), []
-        rows = draw_rows(self.draw, ROWS)
-        self.queries = Queries(self.draw, rows)
+        self.rows, self.tags = draw_rows(self.draw, ROWS), draw_tags(random.Random(seed), ROWS)
+        #: The first run of a query may have to earn the credit for its index.
+        self.slow_runs = 1
         for region in range(1, regions):
             cluster.split(key(region * ROWS // regions), "kv")
-        write(self.node, enumerate(map(self.without_some_nulls, rows)))
         sqlite.execute(f"CREATE TABLE r (number INTEGER PRIMARY KEY, _key, {', '.join(TYPES)})")
+        sqlite.execute("CREATE TABLE tags (tag, number INTEGER, PRIMARY KEY (tag, number))")
         sqlite.executemany(
-            f"INSERT INTO r VALUES (?, ?{', ?' * len(TYPES)})",
-            ((number, key(number), *row.values()) for number, row in enumerate(rows)),
+            "INSERT INTO tags VALUES (?, ?)",
+            ((tag, number) for number, tags in enumerate(self.tags) for tag in tags),
+        )
+        self.store()
+
+    def store(self) -> None:
+        """Writes all rows."""
+        self.queries = Queries(self.draw, self.rows)
+        pairs = zip(self.rows, self.tags, strict=True)
+        write(self.node, enumerate(self.without_some_nulls(r) | {"tags": t} for r, t in pairs))
+        self.sqlite.executemany(
+            f"REPLACE INTO r VALUES (?, ?{', ?' * len(TYPES)})",
+            ((number, key(number), *row.values()) for number, row in enumerate(self.rows)),
         )
         scan = Query(aggregate=("count", "created")).body() | {"index": "none"}
         self.scan_work = read_pages(self.node, scan).work
@@ -184,11 +201,17 @@ class Judge:
         """A missing member is NULL too."""
         return {name: v for name, v in row.items() if v is not None or row["created"] % 2}
 
-    def replace_indexes(self):
+    def report_again(self, step: int) -> None:
+        """Moves `created` of all rows beyond its present values, which leaves replaced entries."""
+        self.rows = [row | {"created": row["created"] + step * ROWS} for row in self.rows]
+        self.slow_runs = RUNS_AFTER_CHANGES
+        self.store()
+
+    def replace_indexes(self, indexes=None):
         for index in self.indexes:
             remove(self.node, index.name)
             self.sqlite.execute(f"DROP INDEX {index.name}")
-        self.indexes = draw_indexes(self.draw)
+        self.indexes = indexes or draw_indexes(self.draw)
         for index in self.indexes:
             assert declare(self.node, index.definition(), index.name)["state"] == "ready"
             self.sqlite.execute(str(index))
@@ -223,14 +246,25 @@ class Judge:
             guarantee(False, f"{ours} instead of {theirs}\n{self.describe(query)}")
         return answer.work
 
+    @staticmethod
+    def spellings(query: Query) -> list[Query]:
+        """SQLite cannot tell which tag is rare, so it gets each one alone, and the best counts."""
+        tags = [each for each in query.where if each.op == "contains"]
+        if not tags:
+            return [query]
+        alternatives = [replace(query, where=())] if query.where_any else []
+        return [Query((each,), aggregate=("count", None)) for each in tags] + alternatives
+
     def judge(self, query, tally):
-        work, visits = self.work(query), self.visits(query)
+        work, visits = self.work(query), min(map(self.visits, self.spellings(query)))
         if visits >= ROWS / 100:
             return
         forms = Case(query, self.indexes, self.regions, visits, self.sqlite).forms()
         tally.required += not forms
-        # The first run may have had to earn the credit for its index.
-        if work < self.scan_work / 10 or (work := self.work(query)) < self.scan_work / 10:
+        for _ in range(self.slow_runs):
+            if work >= self.scan_work / 10:
+                work = self.work(query)
+        if work < self.scan_work / 10:
             return
         text = f"work {work} of {self.scan_work} for {visits} visits, {self.describe(query)}"
         tally.slow.append((forms, text))
@@ -240,14 +274,19 @@ class Judge:
         return f"table of seed {self.seed} in {self.regions} regions{statements}"
 
 
-def run(folder, seed, regions, index_sets, queries):
-    """Judges that many queries with each set of indexes."""
-    tally = Tally()
+@contextlib.contextmanager
+def new_judge(folder: Path, seed: int, regions: int) -> Iterator[Judge]:
     with (
         Cluster(1, folder=folder) as cluster,
         contextlib.closing(sqlite3.connect(":memory:")) as sqlite,
     ):
-        judge = Judge(cluster, sqlite, seed, regions)
+        yield Judge(cluster, sqlite, seed, regions)
+
+
+def run(folder, seed, regions, index_sets, queries):
+    """Judges that many queries with each set of indexes."""
+    tally = Tally()
+    with new_judge(folder, seed, regions) as judge:
         for _ in range(index_sets):
             judge.replace_indexes()
             for _ in range(queries):
@@ -264,6 +303,33 @@ def require_known_forms(tally, count):
 @pytest.mark.parametrize("regions", [1, 20])
 def test_some_queries(tmp_path, regions):
     require_known_forms(run(tmp_path, SEED + regions * 100, regions, 2, 30), 60)
+
+
+@pytest.mark.parametrize("count", [30, pytest.param(300, marks=pytest.mark.long)])
+def test_several_tags_in_any_order(tmp_path: Path, count: int) -> None:
+    tally = Tally()
+    with new_judge(tmp_path, SEED + count, 1) as judge:
+        index = Index("tags", (Column("tags", False),), False)
+        assert declare(judge.node, index.definition(), index.name)["state"] == "ready"
+        for _ in range(count):
+            judge.judge(judge.queries.with_tags(judge.tags), tally)
+    require_known_forms(tally, count)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("step", [1, -1])
+@pytest.mark.parametrize("is_descending", [False, True])
+def test_rows_that_have_changed(tmp_path: Path, step: int, is_descending: bool) -> None:
+    """Three quarters of the entries are replaced, and stand at one end of their index."""
+    tally, created = Tally(), Column("created", is_descending)
+    with new_judge(tmp_path, SEED + step + is_descending, 1) as judge:
+        for _ in range(3):
+            judge.report_again(step)
+        for columns in [(created,), (Column("state", False), created)]:
+            judge.replace_indexes([Index("changed", columns, False)])
+            for _ in range(40):
+                judge.judge(judge.queries.next(judge.indexes), tally)
+    require_known_forms(tally, 80)
 
 
 @pytest.fixture(scope="module")
