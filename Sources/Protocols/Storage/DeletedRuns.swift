@@ -190,6 +190,12 @@ package struct DeletedRuns: Sendable {
         return run.start < run.end ? run : nil
     }
 
+    /// Whether a part of this run is known, so that reporting it only lengthens another.
+    package func overlaps(_ run: DeletedRun) -> Bool {
+        let first = pieces.indices.partitionPoint { pieces[$0].run.end <= run.start }
+        return first < pieces.count && pieces[first].run.start < run.end
+    }
+
     /// Takes a run that a scan has found in a view of that state.
     package mutating func report(_ run: DeletedRun, in view: UInt64) {
         guard run.start < run.end else { return }

@@ -74,7 +74,10 @@ struct EntryWalk {
         var deletionsMax = isNamed ? nil : Self.deletionsAtFirst
         var hasSought = false
         while !walk.rest.isEmpty, walk.ending == nil {
-            if !wanted.isReverse, let end = walk.replaced.skip(from: walk.rest.start) {
+            // No run begins behind an intent of the same row, where its commit will add an entry.
+            if !wanted.isReverse, walk.isDecided || walk.last.isEmpty,
+                let end = walk.replaced.skip(from: walk.rest.start)
+            {
                 (walk.rest.start, walk.expectsRuns) = (end, true)
             } else if wanted.isReverse, walk.pending == nil, let end = walk.rest.end,
                 let start = walk.replaced.skip(from: end)
@@ -174,6 +177,7 @@ struct EntryWalk {
                     return .stop
                 }
                 guard let newest = walk.pending, newest.version > reader.version else { break }
+                laterEntry = laterEntry ?? Key(walk.last)
                 walk.replaced.end(at: crowded)
             }
         }

@@ -33,6 +33,34 @@ extension IndexedStep {
         try search(chosen, after: walk.scan.spentLooks, isAhead: false)
     }
 
+    /// Entries with fixed cells have the order of their rows, so their runs need no search: they
+    /// lie between the candidates that the scan has not found replaced.
+    /// - Parameter later: the first entry that is newer than the query, in the scan's direction.
+    func reportRuns(
+        among candidates: [Candidate], of keys: KeyRange, in choice: IndexChoice, before later: Key?
+    ) {
+        var judged = KeyRange.all
+        if let later {
+            let row = KeyRange(prefix: Key(Bytes(later.bytes.dropLast(VersionGroup.orderCount))))
+            judged = judged.rest(after: row, reverse: !walk.scan.isReverse)
+        }
+        var (rows, count) = (keys, 0)
+        func report(before end: Key?) {
+            guard count > 0 else { return }
+            let entries = choice.entries(of: rows.intersection(KeyRange(end: end))).span
+            walk.report(replaced: entries.intersection(judged), count: count)
+        }
+        for candidate in Candidate.ascending(candidates, within: keys) {
+            if walk.scan.seen?.isReplaced(candidate) == true {
+                count += 1
+            } else {
+                report(before: candidate.row)
+                (rows.start, count) = (candidate.row.successor, 0)
+            }
+        }
+        report(before: nil)
+    }
+
     /// - Parameter looks: the work so far, of which the search may add a small part in vain.
     private mutating func search(
         _ routes: [IndexRoute], after looks: Int, isAhead: Bool
@@ -63,6 +91,8 @@ extension IndexedStep {
     }
 
     private func requestedRows(of choice: IndexChoice) -> KeyRange {
-        (query.scope.origin ?? range).intersection(choice.rows)
+        // At the newest version, only the rows of the step are known to have no intents.
+        let rows = reader.version == .newest ? range : query.scope.origin ?? range
+        return rows.intersection(choice.rows)
     }
 }

@@ -260,7 +260,15 @@ struct IndexedStep {
 
     private mutating func read(_ batch: Batch) throws(Interruption) {
         if batch.keys.overlaps(walk.scan.rest) { walk.scan.progress.index = batch.route.name }
+        let matchedBefore = walk.scan.matchedCount
         try walk.scan.read(batch.candidates, of: batch.keys)
+        if walk.scan.seen != nil, batch.route.plan?.isExact == true,
+            batch.candidates.count > 2 * (walk.scan.matchedCount - matchedBefore)
+        {
+            reportRuns(
+                among: batch.candidates, of: batch.keys, in: batch.route.choices[0],
+                before: batch.laterEntry)
+        }
         // If the cells decide all conditions, the entries before the first match are replaced.
         guard batch.candidates.count > 1, !walk.scan.isReverse, let plan = batch.route.plan,
             plan.isExact, plan.decidesAll

@@ -29,7 +29,7 @@ struct QueryScan {
     /// before the floor, whose rows would then earn credit twice.
     private let mayRecall: Bool
     /// The rows that it has read, once a search for replaced entries may follow.
-    private var seen: SeenVersions?
+    private(set) var seen: SeenVersions?
     /// During that search: whether it may advance the scan, and its most `extraLooks` in the end.
     private var search: (isAhead: Bool, looksMax: Int)?
 

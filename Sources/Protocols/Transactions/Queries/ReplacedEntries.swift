@@ -59,7 +59,8 @@ struct ReplacedEntries {
         runs.shared.use {
             // Each decision that takes a job finds the entry of the one before.
             let isUseful = savesSeek || found.version == Timestamp.newest.rawValue
-            guard cost >= $0.recordsPerRun || isUseful && $0.hasSpareRoom else { return }
+            let isWorthRoom = isUseful || $0.overlaps(ended)
+            guard cost >= $0.recordsPerRun || isWorthRoom && $0.hasSpareRoom else { return }
             $0.report(ended, in: runs.state)
         }
     }

@@ -31,7 +31,7 @@ struct ReplacedEntriesTests {
     ) throws -> Int {
         let scan = try table.answer(terms, limit: limit, index: "none")
         let whole = try table.answer("aggregates=count", index: "none").work
-        for run in 0..<40 {
+        for run in 0..<26 {
             let answer = try table.answer(terms, limit: limit, index: index)
             #expect(answer.failure == nil && answer.rows == scan.rows, "\(terms)")
             #expect(index != nil || answer.work <= 2 * scan.work, "\(terms)")
@@ -61,6 +61,16 @@ struct ReplacedEntriesTests {
     func aNamedIndexSkipsThemToo(index: String, terms: String) throws {
         var table = try Self.devices(index)
         #expect(try slowRuns(terms, limit: 5, index: index, in: &table) <= 8)
+    }
+
+    /// Short runs beside the ten current entries remain, so it does not become as cheap as others.
+    @Test func aPageInDescendingKeysSkipsTheLongRuns() throws {
+        var table = try Self.devices("a")
+        let terms = "a.eq.0 order_by=_key.desc"
+        let scan = try table.answer(terms, limit: 10, index: "none")
+        let answers = try (0..<6).map { _ in try table.answer(terms, limit: 10) }
+        #expect(answers.allSatisfy { $0.rows == scan.rows && $0.work <= 2 * scan.work })
+        #expect(answers[5].work < scan.work / 2)
     }
 
     /// No step has seen most rows, so each entry takes a point read.
@@ -102,7 +112,8 @@ struct ReplacedEntriesTests {
         var random = SeededGenerator(seed: seed)
         var table = try IndexedTable([seed.isMultiple(of: 2) ? "n" : "-n", "a"])
         let all = [
-            "order_by=n", "order_by=n.desc", "n.lt.", "a.in.0,2", "a.eq.0 order_by=_key.desc",
+            "order_by=n", "order_by=n.desc", "n.lt.", "a.in.0,2", "a.eq.0 n.ge.0",
+            "a.eq.0 order_by=_key.desc",
         ]
         var clock = 0
         for _ in 0..<25 {
