@@ -32,6 +32,10 @@ for bounds in {"start": "a", "end": None}, {"start_base64": None, "end": "z"}:
     undo = models.Undo(version=entry.version, **bounds)
     fails(400, "invalid_range", transactions.undo_changes, undo)
     fails(400, "invalid_range", kv.run_batch, models.KvBatch(ops=[op("delete_range", **bounds)]))
+    rows = {"matching": {"where": [{"column": "_key", "op": "not_null"}]}, **bounds}
+    fails(400, "invalid_range", transactions.run_txn, models.Txn(then=[op("delete", **rows)]))
+    none = models.KvComparison(exists=False, **bounds)
+    fails(400, "invalid_range", transactions.run_txn, models.Txn(compare=[none]))
 for bounds in {"start": "z"}, {"prefix": "z", "start": None, "end": None}:
     kv.delete_range(models.RawRangeDeletion(**bounds))
 transactions.undo_changes(models.Undo(key="z", start=None, end=None, version=entry.version))

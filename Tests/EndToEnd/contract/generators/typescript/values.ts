@@ -31,6 +31,11 @@ async function loseBounds() {
     same(await outcome(kv.deleteRange({ rawRangeDeletion: range })), "refused");
     const ops = [{ op: "delete_range" as const, ...range }];
     same(await outcome(kv.runBatch({ kvBatch: { ops } })), "refused");
+    const matching = { where: [{ column: "_key", op: "not_null" }] };
+    const then = [{ op: "delete" as const, ...range, matching }];
+    same(await outcome(transactions.runTxn({ txn: { then } })), "refused");
+    const compare = [{ ...range, _exists: false }];
+    same(await outcome(transactions.runTxn({ txn: { compare } })), "refused");
     same(await outcome(kv.deleteRange({ rawRangeDeletion: { start: "z" } })), "done");
 }
 
