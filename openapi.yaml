@@ -4762,6 +4762,10 @@ components:
         undo_bytes: { type: integer, format: int64, description: 'The size of restored keys and values from which on an undo returns `next`.' }
         undo_versions: { type: integer, format: int64, description: 'The versions that one transaction of an undo compares.' }
         undo_changes_listed: { type: integer, format: int64, description: 'The changes that the dry run of an undo lists.' }
+        condition_limit: { type: integer, format: int64, description: 'The highest `limit` of a write by a condition.' }
+        condition_rows: { type: integer, format: int64, description: 'The rows that the conditions of a transaction examine in one region.' }
+        condition_records: { type: integer, format: int64, description: 'The keys, expiries and index entries that such a transaction writes in one region.' }
+        conditions_per_transaction: { type: integer, format: int64, description: 'The comparisons of ranges and writes by a condition in one transaction.' }
         history_seconds_min: { type: integer, format: int64 }
         history_seconds_max: { type: integer, format: int64 }
         watches: { type: integer, format: int64, description: 'The watches and waiting requests for changes of a node.' }
@@ -4882,6 +4886,10 @@ components:
         undo_bytes: 16777216
         undo_versions: 500000
         undo_changes_listed: 1000
+        condition_limit: 10000
+        condition_rows: 100000
+        condition_records: 200000
+        conditions_per_transaction: 256
         history_seconds_min: 60
         history_seconds_max: 2592000
         watches: 20000
