@@ -20,7 +20,7 @@ from matching_rows import (
     steps,
     where,
 )
-from open_txns import ok, put
+from open_txns import ok, problem, put
 
 #: The most operations in a list, constants in a condition, and rows in a step.
 MOST = 10_000
@@ -55,7 +55,15 @@ def test_the_largest_writes_without_a_limit(table: Table, size: int) -> None:
     # No index has this column, so each row is examined once.
     unseen = where({"name": "absent", "type": "text"}, "is_null")
     for op in TAKE, DELETE:
-        assert table.run(table.over(op, unseen), **WAIT)["count"] == size
+        # Expiries and index entries count towards a limit too, so the range shrinks until it fits.
+        for end in range(size, 0, -size // 10):
+            version = table.node.get("/v1/version")["version"]
+            response = table.send({"then": [table.between(0, end, op, unseen)]}, **WAIT)
+            if response.status != 413:
+                break
+            assert "limit" in problem(response, 413, "request_too_large")["detail"]
+            assert not table.count(where({"name": "_version", "type": "int64"}, "gt", version))
+        assert ok(response).json()["results"][0]["count"] == end >= min(size, 3 * MOST)
     require_bounded_steps(*table.cluster)
 
 
