@@ -15,7 +15,7 @@ BENCH_TOOLS := $(if $(filter queries,$(or $(PARTS),queries)),setup-tools) \
     $(if $(filter builds,$(or $(PARTS),builds)),build) \
     $(if $(filter sign-in,$(or $(PARTS),sign-in)),setup-test) \
     $(if $(filter sql,$(or $(PARTS),sql)),postgres) \
-    $(if $(filter ycsb indexes,$(or $(PARTS),ycsb)),setup-mongodb) \
+    $(if $(filter ycsb indexes conditions,$(or $(PARTS),ycsb)),setup-mongodb) \
     $(if $(ETCD),,$(if $(filter $(ETCD_PARTS),$(or $(PARTS),node)),setup-etcd))
 
 setup-mongodb:

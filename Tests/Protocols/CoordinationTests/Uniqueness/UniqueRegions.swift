@@ -163,7 +163,7 @@ final class ScheduledCommit {
     init(_ work: Transaction, in regions: UniqueRegions, piece: KeyRange? = nil) throws {
         self.regions = regions
         let plan = CommitPlan(
-            work, limits: CommitLimits(), borders: [UniqueRegions.border], piece: undone)
+            work, limits: CommitLimits(), borders: [UniqueRegions.border], piece: piece)
         coordinator = TwoPhaseCommit(try #require(plan))
         step(.started)
     }
