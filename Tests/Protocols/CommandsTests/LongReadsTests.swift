@@ -29,6 +29,7 @@ import Transactions
     @Test func w9AConditionIsNoStepOfAQuery() throws {
         var text = QueryText()
         try text.add(condition: Bytes("_key.ge.a".utf8))
+        text.selection = []
         let (query, wall) = (try Query(text), WallTime(milliseconds: 0))
         let step = QueryStep(.evaluate(query, .elements, limit: 1), over: .all)
         #expect(EngineRead.atVersion(Transaction(then: [.query(step)]), .zero).isQueryStep)

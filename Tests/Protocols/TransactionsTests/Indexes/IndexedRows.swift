@@ -7,7 +7,7 @@ import Transactions
 
 /// A region whose rows have an index on the text `a`.
 final class IndexedRows {
-    let engine = MemoryEngine()
+    let engine = MemoryEngine(runs: DeletedRuns())
     var sections = IndexSections()
     var limits = RuleLimits()
     private var version: UInt64 = 0

@@ -202,11 +202,12 @@ import Transactions
         try fill(Array(repeating: "new", count: 2_000), indexed: true)
         let take = try merge("a.eq.new", to: "taken", limit: 1)
         for _ in 0..<1_000 { #expect(try commit(take).count == 1) }
-        #expect(try looks(of: Transaction(then: [.changeRows(take)])) < 10)
+        let own = try looks(of: Transaction(then: [.changeRows(take)]))
+        #expect(own < 10)
         let query = try #require(take.rows.query)
         let step = QueryStep(.evaluate(query, .elements, limit: 1), over: take.rows.range)
         let (read, version) = (Transaction(then: [.query(step)]), Timestamp(rawValue: 2_000))
-        let costs = try (0..<3).map { _ in try looks(of: read, at: version) }
-        #expect(costs[2] < 60, "\(costs)")
+        let costs = try (0..<4).map { _ in try looks(of: read, at: version) }
+        #expect(costs[3] < 10, "\(costs)")
     }
 }
