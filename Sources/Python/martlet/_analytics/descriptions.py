@@ -11,8 +11,9 @@ from .._errors import InvalidRequest, Unavailable
 from .._operations import Compare
 from .._values import Json
 
-#: The formats that this package understands. The formats 3 and 4 only add kinds of indexes.
-FORMATS: Final = (1, 3, 4)
+#: The formats that this package understands. Format 2 always has a layout. The later ones only add
+#: kinds of indexes and of checks, and the package writes no table with an index or a check.
+FORMATS: Final = (1, 3, 4, 5)
 
 
 @dataclass(frozen=True)
@@ -49,8 +50,8 @@ def describe(client: Client, prefix: str, at: int | None = None) -> Description:
         )
     if not isinstance(document, dict) or document.get("format") not in FORMATS:
         raise InvalidRequest(
-            f"{key!r} is no table description of format 1, 3 or 4. Upgrade the package martlet, "
-            "or delete this key if it does not belong to a SQL table."
+            f"{key!r} is no table description that this package knows. Upgrade the package "
+            "martlet, or delete this key if it does not belong to a SQL table."
         )
     if document["state"] != "ready":
         raise Unavailable(

@@ -115,7 +115,7 @@ def test_a_sql_table_has_the_types_of_its_description_at_the_snapshot(db):
     assert read(db, {"id": "decimal(9,1)"}).schema.field("id").type == pa.decimal128(9, 1)
     for change, kind in [
         ({"state": "clearing"}, "dropped"),
-        ({"format": 2}, "Upgrade"),
+        ({"format": 6}, "Upgrade"),
         ({"format": 2, "layout": {}}, "VACUUM FULL"),
     ]:
         describe(db, "t", SCHEMA, ["id"], **change)
@@ -126,6 +126,13 @@ def test_a_sql_table_has_the_types_of_its_description_at_the_snapshot(db):
     assert comparable(table.to_table()) == comparable(expected)
     assert (table.count_rows(), table.head(3)["id"].to_pylist()) == (100, [0, 1, 2])
     assert table.to_table(columns=[]).num_rows == 100
+
+
+@pytest.mark.parametrize("number", [3, 4, 5])
+def test_further_kinds_of_indexes_and_checks_do_not_concern_a_reader(db, number):
+    expected = store_random_rows(db, 10)
+    describe(db, "t", SCHEMA, ["id"], format=number)
+    assert comparable(martlet.snapshot(db).table("s/t").to_table()) == comparable(expected)
 
 
 def test_a_sql_column_with_a_dot_is_no_member_of_another(db):
