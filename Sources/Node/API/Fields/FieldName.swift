@@ -1,6 +1,5 @@
 /// The names of all query parameters and body fields. Both use the same names, so that the output
 /// of a scan can be copied into a batch.
-private import Base
 
 package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case key, keyBase64
@@ -262,31 +261,10 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         }
     }
 
-    /// The names with their first eight bytes, by their length.
-    private static let byLength: [[(name: FieldName, head: UInt64)]] = allCases.reduce(into: []) {
-        table, name in
-        let text = Bytes(name.text.utf8)
-        while table.count <= text.count { table.append([]) }
-        table[text.count].append((name, text.withUnsafeBytes { head($0) }))
-    }
+    private static let words = WordTable(allCases, text: \.text)
 
-    private static func head(_ text: UnsafeRawBufferPointer) -> UInt64 {
-        var word: UInt64 = 0
-        for byte in text.prefix(8) { word = word << 8 | UInt64(byte) }
-        return word
-    }
-
-    // Hot path: for every member of every operation of a batch. It compares one integer per name
-    // of the same length, and the bytes only if that is equal.
     package init?(_ text: UnsafeRawBufferPointer) {
-        guard text.count < Self.byLength.count else { return nil }
-        let wanted = Self.head(text)
-        for (name, head) in Self.byLength[text.count] where head == wanted {
-            if text.count <= 8 || name.text.utf8.elementsEqual(text) {
-                self = name
-                return
-            }
-        }
-        return nil
+        guard let name = Self.words[text] else { return nil }
+        self = name
     }
 }

@@ -87,10 +87,10 @@ enum RawOperation: String, CaseIterable {
         "incr": .increment, "add": .increment, "expire": .touch,
     ]
 
+    private static let words = WordTable(allCases, text: \.rawValue)
+
     private static func single(_ fields: Fields) throws(Problem) -> (Command, RawItem) {
-        let named = try fields.text(.operation) { text in
-            allCases.first { $0.rawValue.utf8.elementsEqual(text) }
-        }
+        let named = try fields.text(.operation) { words[$0] }
         guard let operation = named ?? nil else {
             let known = allCases.map(\.rawValue)
             let given = try fields.text(.operation) {

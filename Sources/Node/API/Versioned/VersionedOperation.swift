@@ -63,28 +63,34 @@ enum VersionedOperation: String, CaseIterable {
         "incr": .increment, "add": .increment, "expire": .touch,
     ]
 
+    private static let words = WordTable(allCases, text: \.rawValue)
+
+    private static func unknownOperation(in fields: Fields) throws(Problem) -> Problem {
+        let word = try fields.text(.operation) { String(decoding: $0.prefix(64), as: UTF8.self) }
+        let known = allCases.map(\.rawValue).joined(separator: ", ")
+        guard let word else {
+            return fields.mistake(.invalidArgument, .operation, "Required: one of \(known).")
+        }
+        guard word != "unlock" else {
+            return fields.mistake(
+                .invalidArgument, .operation,
+                "Is a step of an open transaction. Send it to /v1/batch?txn={txn_id}.")
+        }
+        let nearest =
+            namesElsewhere[word.lowercased()]?.rawValue
+            ?? NearestName.find(word, among: allCases.map(\.rawValue))
+        return fields.mistake(
+            .invalidArgument, .operation,
+            "No operation is called so. "
+                + (nearest.map { "Did you mean \($0)?" } ?? "Known: \(known)."))
+    }
+
     /// An element of `ops`, `then` or `otherwise`.
     static func read(
         _ fields: Fields, inTransaction: Bool, isOpen: Bool = false
     ) throws(Problem) -> (VersionedOperation, Transaction.Operation) {
-        let word = try fields.text(.operation) { String(decoding: $0.prefix(64), as: UTF8.self) }
-        var known: String { allCases.map(\.rawValue).joined(separator: ", ") }
-        guard let word else {
-            throw fields.mistake(.invalidArgument, .operation, "Required: one of \(known).")
-        }
-        guard let operation = Self(rawValue: word) else {
-            guard word != "unlock" else {
-                throw fields.mistake(
-                    .invalidArgument, .operation,
-                    "Is a step of an open transaction. Send it to /v1/batch?txn={txn_id}.")
-            }
-            let nearest =
-                namesElsewhere[word.lowercased()]?.rawValue
-                ?? NearestName.find(word, among: allCases.map(\.rawValue))
-            throw fields.mistake(
-                .invalidArgument, .operation,
-                "No operation is called so. "
-                    + (nearest.map { "Did you mean \($0)?" } ?? "Known: \(known)."))
+        guard let operation = try fields.text(.operation, { words[$0] }) ?? nil else {
+            throw try unknownOperation(in: fields)
         }
         guard !fields.names.contains(.cursor) else {
             throw fields.mistake(
