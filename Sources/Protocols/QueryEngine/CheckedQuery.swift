@@ -48,7 +48,7 @@ struct CheckedQuery: Sendable {
 
     /// The members whose values the query needs, in ascending order.
     var usedMembers: [Int] {
-        var isUsed = [Bool](repeating: false, count: columns.count)
+        var isUsed = columns.indices.map { _ in false }
         for place in selection { isUsed[place] = true }
         for place in groupColumns { isUsed[place] = true }
         for each in conditions { isUsed[each.column] = true }

@@ -63,8 +63,8 @@ final class Condition: Sendable {
             }
         }
         if operation == .among { numbers.removeAll { !$0.isExact } }
-        self.numbers = numbers.sorted { $0.floor < $1.floor }
-        self.texts = texts.sorted { Key($0) < Key($1) }
+        self.numbers = numbers.count > 1 ? numbers.sorted { $0.floor < $1.floor } : numbers
+        self.texts = texts.count > 1 ? texts.sorted { Key($0) < Key($1) } : texts
         containment = nil
     }
 

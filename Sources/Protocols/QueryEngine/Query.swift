@@ -85,6 +85,9 @@ package struct Query: Hashable, Sendable {
         set { scoped = Scoped(compiled, newValue) }
     }
 
+    /// Whether this step continues a short read (`QueryScope.paused`).
+    package var isResumed: Bool { if case .none = scoped.scope.paused { false } else { true } }
+
     package init(_ text: QueryText) throws(QueryMistake) {
         scoped = Scoped(Compiled(try CheckedQuery(text)), QueryScope())
     }

@@ -72,16 +72,21 @@ package struct QueryEvaluation {
             || inputBytes >= Limits.inputBytesPerQueryStep || groups?.fillsStep == true
     }
 
+    /// Passes a row that need not be evaluated. Returns false if the step has ended before it.
+    // Hot path: every row between candidates. Asking `isFull` there would copy the evaluation.
+    package mutating func reach(key: UnsafeRawBufferPointer) -> Bool {
+        guard isFull else { return true }
+        next = Key(Bytes(key))
+        return false
+    }
+
     /// - Returns: false if the step has ended before this key, has failed at it, or needs no other.
     // Hot path: every row of a query.
     package mutating func add(
         key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, version: UInt64,
         expiresAt: WallTime? = nil
     ) -> Bool {
-        guard !isFull else {
-            next = Key(Bytes(key))
-            return false
-        }
+        guard reach(key: key) else { return false }
         scannedCount += 1
         inputBytes += key.count + value.count
         do throws(QueryFailure) {
@@ -125,8 +130,11 @@ package struct QueryEvaluation {
 
     package var result: QueryResult {
         var result = QueryResult()
-        (result.scannedCount, result.next, result.failure) = (scannedCount, next, failure)
-        guard failure == nil else { return result }
+        (result.scannedCount, result.next) = (scannedCount, next)
+        guard case .none = failure else {
+            result.failure = failure
+            return result
+        }
         result.lastOrder = lastOrder
         result.page = writer.page
         result.groups = groups?.all ?? []

@@ -149,14 +149,4 @@ package struct QueryResult: Hashable, Sendable {
     package var failure: QueryFailure?
 
     package init() {}
-
-    // Hot path: every answer. A call would copy the result.
-    @inline(__always)
-    package var byteCount: Int {
-        let listed = columns.reduce(0) { $0 + $1.name.count + MemoryLayout<FoundColumn>.size }
-        let grouped = groups.reduce(0) { $0 + $1.byteCount }
-        let sorted = sortedRows.reduce(0) { $0 + $1.byteCount }
-        let divided = ranges.reduce(0) { $0 + $1.keys.byteCount }
-        return page.bytes.count + grouped + sorted + listed + divided
-    }
 }

@@ -24,7 +24,7 @@ package struct SortedRow: Hashable, Sendable {
     }
 
     /// The memory of a row, which is also more than its size in a message or a response.
-    var byteCount: Int { order.count + content.count + Self.overheadBytes }
+    package var byteCount: Int { order.count + content.count + Self.overheadBytes }
 
     mutating func append(_ cell: Cell) {
         let (tag, number): (CellTag, Int128) =

@@ -18,7 +18,8 @@ extension Transaction {
         var count = comparisons.count + then.count + otherwise.count
         if let readSet { count += readSet.keys.count + readSet.ranges.count }
         if has(.json) { count += Self.patchSteps(in: then) + Self.patchSteps(in: otherwise) }
-        let queryBytes = searches.reduce(isWrite ? 0 : query?.byteCount ?? 0) { $0 + $1.byteCount }
+        var queryBytes = isWrite ? 0 : query?.byteCount ?? 0
+        if hasSearches { queryBytes += searches.reduce(0) { $0 + $1.byteCount } }
         return count * Limits.bytesPerOperation + queryBytes
     }
 

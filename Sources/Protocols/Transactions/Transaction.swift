@@ -177,7 +177,7 @@ package struct Transaction: Hashable, Sendable {
     }
 
     /// With an identity its outcome is written, if nothing else is.
-    package var isWrite: Bool { has(.write) || identity != nil || hold != nil }
+    package var isWrite: Bool { has(.write) || isNamed || hold?.purpose != nil }
 
     /// Whether all it may do frees space, so that it is accepted on a full disk.
     package var freesSpace: Bool { !has(.store) }
@@ -189,15 +189,17 @@ package struct Transaction: Hashable, Sendable {
 
     /// Whether it only writes, and whatever was there does not matter.
     package var isBlind: Bool {
-        !has(.read) && comparisons.isEmpty && readSet == nil && identity == nil
-            && (hold == nil || hold?.purpose == .wait)
+        !has(.read) && comparisons.isEmpty && !isNamed && standsAlone
     }
+
+    /// Whether it depends on no earlier request: it has no read set, and at most waits for locks.
+    @inline(__always)
+    private var standsAlone: Bool { readSet?.version == nil && hold?.purpose ?? .wait == .wait }
 
     /// Whether it can be decided at any timestamp, from nothing but the newest values of its keys.
     package var suitsGroup: Bool {
         if case .configure? = then.first { return false }
-        return !has(.lone) && !has(.search) && !comparesRanges && readSet == nil && !isQuestion
-            && (hold == nil || hold?.purpose == .wait)
+        return !has(.lone) && !hasSearches && !isQuestion && standsAlone
     }
 
     package var hasSeveralSteps: Bool { comparisons.count + max(then.count, otherwise.count) > 1 }

@@ -69,8 +69,12 @@ package struct TransactionIdentity: Hashable, Sendable {
 }
 
 extension Transaction {
+    /// Whether it has an `identity`. A comparison with nil would copy that.
+    @inline(__always)
+    package var isNamed: Bool { if case .none = identity { false } else { true } }
+
     /// Whether it only asks for the outcome of an earlier request.
-    package var isQuestion: Bool { identity != nil && identity?.fingerprint == nil }
+    package var isQuestion: Bool { isNamed && identity?.fingerprint == nil }
 
     /// The first key that the transaction names, whichever branch is carried out.
     package var anchor: Key {

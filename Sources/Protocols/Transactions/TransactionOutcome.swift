@@ -282,3 +282,15 @@ package struct TransactionOutcome: Hashable, Sendable {
 extension [OperationResult] {
     package var byteCount: Int { reduce(0) { $0 + $1.byteCount } }
 }
+
+extension QueryResult {
+    // Hot path: every answer. A call into the result's own module would copy it.
+    @inline(__always)
+    package var byteCount: Int {
+        let listed = columns.reduce(0) { $0 + $1.name.count + MemoryLayout<FoundColumn>.size }
+        let grouped = groups.reduce(0) { $0 + $1.byteCount }
+        let sorted = sortedRows.reduce(0) { $0 + $1.byteCount }
+        let divided = ranges.reduce(0) { $0 + $1.keys.byteCount }
+        return page.bytes.count + grouped + sorted + listed + divided
+    }
+}

@@ -46,7 +46,7 @@ extension Token {
 
 extension CommandRequest {
     /// Whether its outcome is recorded under a name, or it asks for such an outcome.
-    package var isNamed: Bool { transaction?.identity != nil }
+    package var isNamed: Bool { transaction?.isNamed == true }
 
     /// Puts the id of the token before the `Idempotency-Key`, and refuses a question about the
     /// request of another token. History: (1) a token sends a transaction with a key, (2) another

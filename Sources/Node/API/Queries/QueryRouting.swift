@@ -122,8 +122,7 @@ extension Fields {
         return try fields.checked(text)
     }
 
-    fileprivate func checked(_ text: QueryText) throws(Problem) -> Query {
-        var text = text
+    fileprivate func checked(_ text: consuming QueryText) throws(Problem) -> Query {
         let invalid = try self.text(.invalid) { String(decoding: $0, as: UTF8.self) } ?? "error"
         guard invalid == "error" || invalid == "null" else {
             throw mistake(.invalidArgument, .invalid, "Must be the text error or null.")

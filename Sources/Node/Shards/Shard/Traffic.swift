@@ -134,7 +134,9 @@ package struct Traffic: Sendable {
                     continue
                 }
                 guard let range = operation.extent else { continue }
-                let isRange = range != KeyRange(only: range.start)
+                let isRange =
+                    range.end?.bytes.count != range.start.bytes.count + 1
+                    || range != KeyRange(only: range.start)
                 keep(range.start, in: .versioned, isRange: isRange, isWrite: operation.isWrite)
             }
         }

@@ -20,7 +20,7 @@ struct MemberTable {
 
     init(_ members: [(name: Bytes, column: Int)]) {
         let bitCount = Int.bitWidth - members.count.leadingZeroBitCount + 2
-        slots = Array(repeating: Slot(), count: 1 << bitCount)
+        slots = (0..<1 << bitCount).map { _ in Slot() }
         shift = UInt64.bitWidth - bitCount
         for member in members {
             let hash = member.name.withUnsafeBytes { Self.hash(of: $0) }

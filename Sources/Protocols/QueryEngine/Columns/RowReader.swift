@@ -28,7 +28,7 @@ struct RowReader {
         /// The column that reads a value that is no object; nil if such a value is a mismatch.
         var valueColumn: Int?
 
-        init(_ query: CheckedQuery) {
+        init(_ query: borrowing CheckedQuery) {
             slots = query.columns.map { Slot(type: $0.type, source: $0.source) }
             let used = query.usedMembers
             members = MemberTable(

@@ -48,6 +48,8 @@ package struct IndexSection: Hashable, Sendable {
     package var sweep: Key?
     /// What all entries begin with. No other section has the same.
     package let prefix: Bytes
+    /// The entries of odd values. They are kept, because every query asks for them.
+    private(set) var oddEntries = KeyRange.empty
 
     /// A section that has yet to be built, for those of the keys that have the index's prefix.
     package init(_ definition: IndexDefinition, keys: KeyRange, stage: IndexStage = .maintained) {
@@ -59,6 +61,7 @@ package struct IndexSection: Hashable, Sendable {
         prefix.appendUInt64(definition.id.rawValue)
         self.prefix = prefix
         backlog = Key(VersionedSpace.prefix(of: self.keys.start))
+        oddEntries = entries(cells: Self.oddCells)
         if stage == .removing { remove() }
     }
 
@@ -82,6 +85,7 @@ package struct IndexSection: Hashable, Sendable {
     package mutating func shorten(to end: Key) {
         guard keys.contains(end) else { return }
         (keys.end, sweep) = (end, Key(prefix))
+        oddEntries = entries(cells: Self.oddCells)
         if backlog.map(VersionedSpace.range(keys).contains) == false {
             (backlog, extent) = (nil, nil)
         }

@@ -143,7 +143,7 @@ struct EntryWalk {
     mutating func passOddEntries(
         of rows: KeyRange, in choice: IndexChoice, from start: Key = .least, _ visit: Visitor
     ) throws(Interruption) -> Ending {
-        let all = choice.section.entries(cells: IndexSection.oddCells)
+        let all = choice.section.oddEntries
         var known = ReplacedEntries(in: reader.view, at: reader.version)
         if let end = known.skip(from: all.start), KeyRange(end: end).covers(all) {
             return .complete

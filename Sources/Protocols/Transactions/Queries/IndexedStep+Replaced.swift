@@ -15,7 +15,7 @@ extension IndexedStep {
         guard reader.tier == .disk, query.namedIndex == nil,
             let first = routes.first
         else { return }
-        var looks = query.scope.paused == nil ? 0 : walk.scan.spentLooks
+        var looks = query.isResumed ? walk.scan.spentLooks : 0
         if !query.stopsAtLimit, range.start > requestedRows(of: first.choices[0]).start {
             looks += reader.limits.versionsPerQueryStep / Limits.costPerSeek
         }

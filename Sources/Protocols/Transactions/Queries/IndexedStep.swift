@@ -28,7 +28,7 @@ struct IndexedStep {
         (self.query, self.format, rowLimit, self.range) = (query, format, limit ?? .max, range)
         (self.routes, self.reader) = (routes, reader)
         // The short read has tried them.
-        if query.scope.paused != nil { self.routes.removeAll(where: \.isDoubtful) }
+        if query.isResumed { self.routes.removeAll(where: \.isDoubtful) }
         // A position is one among the entries of the first route.
         if query.scope.position != nil { self.routes = Array(self.routes.prefix(1)) }
         let steps = query.isGrouped || query.isSorted ? Limits.stepsBesideIndex : 1
@@ -61,7 +61,7 @@ struct IndexedStep {
         } else if query.scope.position != nil {
             return .lostPosition
         }
-        if query.scope.paused != nil || !query.stopsAtLimit { try searchAhead() }
+        if query.isResumed || !query.stopsAtLimit { try searchAhead() }
         if let result = try race() { return result }
         guard let route = leader ?? routes.first, !isOvertaken else { return try finish() }
         guard Self.reads(route, inOrderFor: query) else {

@@ -71,8 +71,8 @@ struct QueryScan {
 
     var result: QueryResult {
         var result = evaluation.result
-        result.index = progress.index
-        if progress.index != nil {
+        if let index = progress.index {
+            result.index = index
             result.scannedCount -= progress.excludedCount
             // The few rows that were read may well lack an optional member.
             result.missingColumns = []
@@ -364,9 +364,9 @@ struct QueryScan {
                     sizeCost += entry.value.count / Limits.bytesPerCost
                 }
                 // A full page ends at the next row, like that of a plain scan.
-                guard isChosen(key, entry) || evaluation.isFull,
-                    !evaluation.add(key, entry)
-                else { return .more }
+                if isChosen(key, entry) ? evaluation.add(key, entry) : evaluation.reach(key: key) {
+                    return .more
+                }
                 isStopped = true
                 if seen != nil { stoppedAt = Key(Bytes(key)) }
                 return .stop

@@ -98,9 +98,12 @@ extension Transaction {
         comparisons.contains { if case .noRow = $0.expectation { true } else { false } }
     }
 
+    @inline(__always)
+    var hasSearches: Bool { has(.search) || comparesRanges }
+
     /// The ranges and conditions of its comparisons and of both branches.
     package var searches: [MatchingRows] {
-        guard has(.search) || comparesRanges else { return [] }
+        guard hasSearches else { return [] }
         return comparisons.compactMap(\.rows) + (then + otherwise).compactMap(\.rowsWrite?.rows)
     }
 

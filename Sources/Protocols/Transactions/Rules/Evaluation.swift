@@ -55,6 +55,7 @@ struct Evaluation {
     mutating func firstMismatch(
         of comparisons: [Transaction.Comparison]
     ) throws(Interruption) -> TransactionOutcome.Mismatch? {
+        guard !comparisons.isEmpty else { return nil }
         var gaps = GapSearch(among: comparisons.lazy.map(\.key), with: reader)
         for (index, comparison) in comparisons.enumerated() {
             try look()

@@ -116,7 +116,7 @@ extension Region {
             return true
         }
         guard !shard.followsBlockedWrite(task) else { return false }
-        let (wall, isNamed) = (decisionTime(at: now), transaction.identity != nil)
+        let (wall, isNamed) = (decisionTime(at: now), transaction.isNamed)
         let view = GroupView(round.changes, over: shard.view(toDecide: transaction))
         let ruling = try decideInline(transaction, over: view, by: wall, on: &shard)
         var attempt = TransactionAttempt()

@@ -31,6 +31,6 @@ extension ShardState {
     /// The state for a decision on the event loop. The searches for recorded outcomes share the
     /// iterator of the turn's view, whose creation costs as much as a search.
     mutating func view(toDecide transaction: Transaction) -> any EngineView {
-        transaction.identity == nil ? transaction.view(of: engine) : view()
+        transaction.isNamed ? view() : transaction.view(of: engine)
     }
 }

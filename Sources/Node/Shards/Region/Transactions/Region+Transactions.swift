@@ -314,7 +314,7 @@ extension Command {
     }
 
     fileprivate var isNamed: Bool {
-        if case .transaction(let transaction) = self { transaction.identity != nil } else { false }
+        if case .transaction(let transaction) = self { transaction.isNamed } else { false }
     }
 
     fileprivate var isUndo: Bool {
