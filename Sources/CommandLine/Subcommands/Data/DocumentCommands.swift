@@ -13,8 +13,8 @@ struct PatchCommand: AsyncParsableCommand {
         discussion: """
             An object sets its members, and removes those that are null (RFC 7396). An
             array has the steps of a JSON Patch (RFC 6902), and also increment, min, max,
-            append and remove_elements. The value keeps its expiry. If the key is missing or
-            a step does not apply, nothing changes and the exit status is 1.
+            append and remove_elements. The value keeps its expiry. If the key is missing
+            or a step does not apply, nothing changes and the exit status is 1.
 
               martlet kv patch users/1 '{"city":"Paris","phone":null}'
               martlet kv patch posts/1 '[{"op":"increment","path":"/likes","value":1}]'
