@@ -5,7 +5,6 @@
 /// stops while the socket is not writable. Response timeouts are the caller's task.
 package import Base
 package import NIOCore
-private import NIOPosix
 
 package final class ClientConnection: ChannelInboundHandler {
     package typealias InboundIn = ByteBuffer
@@ -63,31 +62,18 @@ package final class ClientConnection: ChannelInboundHandler {
             ClientConnection(
                 origin: origin, options: options, tls: tls, receiver: receiver, ready: ready),
             eventLoop: loop)
-        let timer = loop.scheduleTask(in: TimeAmount(options.connectTimeout)) {
-            connection.value.connectTimedOut()
+        @Sendable func limit(to timeout: Duration) {
+            let timer = loop.scheduleTask(in: TimeAmount(timeout)) {
+                connection.value.end(.connectTimedOut(address: origin.authority, after: timeout))
+            }
+            ready.futureResult.whenComplete { _ in timer.cancel() }
         }
-        ready.futureResult.whenComplete { _ in timer.cancel() }
-        ClientBootstrap(group: loop)
-            .connectTimeout(TimeAmount(options.connectTimeout))
-            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .channelOption(.kernelUnsentBytes, value: .init(Limits.kernelUnsentBytesOfClient))
-            .channelOption(
-                .writeBufferWaterMark,
-                value: .init(
-                    low: Limits.clientWatermarks.lowerBound,
-                    high: Limits.clientWatermarks.upperBound)
-            )
-            .channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    try channel.closeOnExec()
-                    try channel.pipeline.syncOperations.addHandler(connection.value)
-                }
-            }
-            .connect(to: origin)
-            .whenFailure { error in
-                ready.fail(
-                    ClientError(connecting: origin, error, after: options.connectTimeout))
-            }
+        let whole = options.connectTimeout + options.lookupAllowance
+        limit(to: whole)
+        origin.openSocket(on: loop, within: whole) { channel in
+            if options.lookupAllowance > .zero { limit(to: options.connectTimeout) }
+            try channel.pipeline.syncOperations.addHandler(connection.value)
+        }.whenFailure { ready.fail(ClientError(connecting: origin, $0, after: whole)) }
         return ready.futureResult
     }
 
@@ -273,10 +259,6 @@ package final class ClientConnection: ChannelInboundHandler {
         }
     }
 
-    private func connectTimedOut() {
-        end(.connectTimedOut(address: origin.authority, after: options.connectTimeout))
-    }
-
     private func start(_ version: TLSProtocol) {
         guard case .connecting = session else { return }
         switch version {
@@ -386,14 +368,5 @@ package final class ClientConnection: ChannelInboundHandler {
 extension TimeAmount {
     init(_ duration: Duration) {
         self = .nanoseconds(Int64(clamping: duration.wholeNanoseconds))
-    }
-}
-
-extension ClientBootstrap {
-    /// An IP address needs no resolver, whose thread could answer after the event loop has ended.
-    fileprivate func connect(to origin: Origin) -> EventLoopFuture<any Channel> {
-        // The only error is that the host is a name.
-        let address = try? SocketAddress(ipAddress: origin.host, port: origin.port)
-        return address.map { connect(to: $0) } ?? connect(host: origin.host, port: origin.port)
     }
 }

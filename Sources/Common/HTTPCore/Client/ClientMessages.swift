@@ -94,6 +94,8 @@ package struct ClientOptions: Sendable {
     package var hostField: String?
     /// Maximum time for name lookup, connection and TLS handshake together.
     package var connectTimeout = Duration.seconds(5)
+    /// Further time that only the name lookup may use.
+    package var lookupAllowance = Duration.zero
     package var responseTimeout = Duration.seconds(30)
     /// Maximum size of a response body. A larger one fails the exchange.
     package var responseBytesMax = 64 << 20
