@@ -3068,7 +3068,7 @@ components:
     SafeToStop:
       name: safe_to_stop
       in: query
-      description: The number of a store. The request fails with 503 `store_needed` unless every region stays writable without it, and no `restart_problem` would keep it from returning.
+      description: The number of a store. The request fails with 503 `store_needed` unless every region stays writable without it, and no `restart_problem` would keep it from returning. After a success, other such requests count the store as stopping for two minutes, or until it restarts or its drain is ended. A removed store may always stop.
       schema: { type: integer, format: int64, minimum: 1, maximum: 4294967295 }
     Serving:
       name: serving
@@ -4975,6 +4975,7 @@ components:
         archive: { $ref: '#/components/schemas/SurvivalArchive' }
         backup_sent_at: { type: string, format: date-time, description: 'When a running node has last sent the end of a backup, of any keys.' }
         warnings: { type: array, items: { $ref: '#/components/schemas/SurvivalWarning' } }
+        domains: { type: array, items: { $ref: '#/components/schemas/SurvivalDomain' }, description: 'The same as `zones` for the other labels of the setting `spread_by`.' }
       example: { fewest_copies: 3, zones: [], warnings: [] }
     SurvivalZone:
       type: object
@@ -4984,6 +4985,15 @@ components:
         store_ids: { type: array, items: { type: string } }
         may_fail: { type: boolean, description: 'Whether every region keeps a majority without the zone. Absent if that is not known.' }
       example: { name: a, store_ids: ['1', '4'], may_fail: true }
+    SurvivalDomain:
+      type: object
+      required: [label, name, store_ids]
+      properties:
+        label: { type: string }
+        name: { type: string, description: 'The value of the label, after those of the labels before it in `spread_by`, with `/` between them.' }
+        store_ids: { type: array, items: { type: string } }
+        may_fail: { type: boolean, description: 'Whether every region keeps a majority without these stores. Absent if that is not known.' }
+      example: { label: host, name: a/db-2, store_ids: ['1', '4'], may_fail: false }
     SurvivalArchive:
       type: object
       description: What the writer of an archive has reported. Absent if no running node knows of one.
@@ -5002,7 +5012,7 @@ components:
         code:
           type: string
           description: |
-            `quota_exceeded`, `archive_not_restorable`, `archive_behind`, `zone_needed`,
+            `quota_exceeded`, `archive_not_restorable`, `archive_behind`, `zone_needed`, `domain_needed`,
             `fewer_copies`, `store_unencrypted` or `archive_unencrypted`. Later versions may add others.
         detail: { type: string }
         advice: { type: string }

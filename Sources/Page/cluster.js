@@ -12,8 +12,8 @@ import { capitalised, counted, named, size } from "./format.js";
  * @typedef {{placement_active?: boolean, partial?: boolean, regions?: number, moves?: number,
  *   regions_lacking_replicas?: number, tolerated_failures?: number, health?: string,
  *   leader_zone?: string, leaders_outside_zone?: number, survival?: Survival}} Placement
- * @typedef {{fewest_copies?: number, fewer_copies?: string,
- *   zones: {name: string, store_ids: string[], may_fail?: boolean}[],
+ * @typedef {{label?: string, name: string, store_ids: string[], may_fail?: boolean}} Domain
+ * @typedef {{fewest_copies?: number, fewer_copies?: string, zones: Domain[], domains?: Domain[],
  *   archive?: {state: string, age_seconds?: number, gap_after?: string, encrypted?: boolean},
  *   backup_sent_at?: string, warnings: {code: string, detail: string, advice: string}[]}} Survival
  * @typedef {{region_id: string, start_space?: string, end_space?: string, leader_store_id?: string,

@@ -15,14 +15,18 @@ function lossOfStore(cluster, { fewest_copies: copies }) {
   return [loss, "warning", copies === 1 ? "The only copy may be lost." : "Writes may stop."];
 }
 
+/** @param {import("./cluster.js").Domain} domain @returns {Row} */
+function lossOfDomain({ label = "zone", name, store_ids: ids, may_fail: mayFail }) {
+  const loss = `${label[0].toUpperCase()}${label.slice(1)} ${name} (${named("store", ids)})`;
+  if (mayFail === undefined) return [loss, "neutral", "Unknown."];
+  return mayFail ? [loss, "good", "Writes go on."] : [loss, "warning", "Writes stop."];
+}
+
 /** @param {Survival} survival @returns {Row[]} */
-function lossOfZones({ zones }) {
-  if (!zones.length) return [["A zone", "neutral", "Unknown. No store has the label zone."]];
-  return zones.map(({ name, store_ids: ids, may_fail: mayFail }) => {
-    const loss = `Zone ${name} (${named("store", ids)})`;
-    if (mayFail === undefined) return [loss, "neutral", "Unknown."];
-    return mayFail ? [loss, "good", "Writes go on."] : [loss, "warning", "Writes stop."];
-  });
+function lossOfDomains({ zones, domains = [] }) {
+  const rows = [...zones, ...domains].map(lossOfDomain);
+  if (zones.length) return rows;
+  return [["A zone", "neutral", "Unknown. No store has the label zone."], ...rows];
 }
 
 /** @param {Survival} survival @returns {Row} */
@@ -69,7 +73,7 @@ export function survivalCard(cluster, isOutdated) {
     return card("survival", title, null, empty("This node does not report it at the moment."));
   }
   const rows = [
-    lossOfStore(cluster, survival), ...lossOfZones(survival), lossOfAll(survival),
+    lossOfStore(cluster, survival), ...lossOfDomains(survival), lossOfAll(survival),
     theft(cluster, survival), ...fewerCopies(survival),
   ];
   return card("survival", title, null,

@@ -718,6 +718,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'martlet_placement_domain_may_fail{job="martlet",instance="a",lost_label="host",lost_domain="a"}', values: "1x9 0x40"}
+      - {series: 'martlet_placement_domain_may_fail{job="martlet",instance="a",lost_label="host",lost_domain="b"}', values: "1x50"}
+    alert_rule_test:
+      - {eval_time: 35m, alertname: MartletDomainNeeded, exp_alerts: []}
+      - eval_time: 45m
+        alertname: MartletDomainNeeded
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet, lost_label: host, lost_domain: a}
+            exp_annotations:
+              summary: "the loss of host a would stop writes"
+              runbook: "Run martlet status. Bring back absent stores, or move a store to another host or rack."
+
+  - interval: 1m
+    input_series:
       - {series: 'martlet_placement_tolerated_failures{job="martlet",instance="a"}', values: "1x9 0x40"}
       - {series: 'martlet_build_info{job="martlet",instance="a"}', values: "1x50"}
       - {series: 'martlet_build_info{job="martlet",instance="b"}', values: "1x50"}

@@ -436,6 +436,14 @@ groups:
           summary: "the loss of zone {{ $labels.lost_zone }} would stop writes"
           runbook: "Run martlet status. Bring back absent stores, or add a store in a third zone."
 
+      - alert: MartletDomainNeeded
+        expr: min by (job, lost_label, lost_domain) (min_over_time(martlet_placement_domain_may_fail[2m])) == 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "the loss of {{ $labels.lost_label }} {{ $labels.lost_domain }} would stop writes"
+          runbook: "Run martlet status. Bring back absent stores, or move a store to another host or rack."
+
       - alert: MartletStoreNeeded
         expr: |
           max by (job) (max_over_time(martlet_placement_tolerated_failures[2m])) < 1

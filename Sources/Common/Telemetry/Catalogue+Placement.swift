@@ -42,6 +42,9 @@ extension Metric {
     package static let zoneMayFail = Metric(
         "martlet_placement_zone_may_fail", .gauge, labels: ["lost_zone"],
         help: "1 if every region would keep a majority without that zone.")
+    package static let domainMayFail = Metric(
+        "martlet_placement_domain_may_fail", .gauge, labels: ["lost_label", "lost_domain"],
+        help: "1 if every region would keep a majority without that rack, host or other domain.")
     package static let archiveState = Metric(
         "martlet_archive_state", .gauge, labels: ["state"],
         help: "1 for the state of the archive: starting, current or behind.")
@@ -69,6 +72,6 @@ extension Metric {
         placedRegions, regionsLackingReplicas, regionsBlocked, movesInProgress, movesFinished,
         movesCancelled, regionMerges, imbalance, placedStores, repairPaused, toleratedFailures,
         brokenLinks, restartProblems, replicasDestroyed, regionLookups, peerRoundTrip, linksSlow,
-        zoneMayFail, archiveState, archiveAge, archiveEncrypted,
+        zoneMayFail, domainMayFail, archiveState, archiveAge, archiveEncrypted,
     ]
 }

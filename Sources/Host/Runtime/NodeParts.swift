@@ -166,7 +166,7 @@ struct NodeParts {
             identity: PeerIdentity(
                 cluster: identity.cluster, store: StoreID(UInt32(clamping: identity.store)),
                 incarnation: generator.next(), former: identity.former),
-            created: identity.created, zone: settings.labels["zone"] ?? "",
+            created: identity.created, labels: settings.labels,
             holdsUpgrade: settings.holdsUpgrade,
             trust: trust(tls), makeContext: { tls?.peerContext }, receiver: receiver,
             openView: engine.view, measure: engine.bytes(of:), snapshotThreads: threads.snapshots,

@@ -23,6 +23,11 @@ extension StoreChanges {
         case .list, .regions, .region, .load, .sizes, .inquire, .profile:
             throw Problem(.internal, "A command that only collects reports is no change.")
         case .mayStop(let store):
+            // No region needs a former member, which also could not ask the others any more.
+            let isRemoved = view.table.hasRemoved(store) && !view.members.contains(store)
+            if isRemoved || store == view.own && view.isExcluded {
+                return [.done(asker, .stores())]
+            }
             try mustBeListed(store, view)
             return [.done(asker, .stores(ifSafeToStop: store))]
         case .moves:

@@ -42,6 +42,8 @@ package struct StoreChanges: Sendable {
         package var called: Set<StoreID> = []
         /// Unreachable members.
         package var absent: Set<StoreID> = []
+        /// Whether the cluster has removed this store, or was recovered without it.
+        package var isExcluded = false
 
         package init(own: StoreID, status: GroupStatus?, cluster: ClusterState?, table: StoreTable)
         {

@@ -4,6 +4,7 @@
 /// compares them. All faults are found before any other record is read, and both sides log the same
 /// sentence.
 package import Base
+internal import Placement
 package import Replication
 
 package enum PeerLane: UInt64, CaseIterable, Hashable, Sendable {
@@ -134,8 +135,8 @@ package struct PeerWelcome: Hashable, Sendable {
     package var level: ProgramLevel
     /// Those of `PeerHello.awaited` that the cluster has removed.
     package var removed: [StoreID] = []
-    /// The label `zone` of the receiver; empty if it has none.
-    package var zone = ""
+    /// The labels of the receiver.
+    package var labels: [String: String] = [:]
     /// The chunks of a snapshot that may be in flight.
     package var chunkWindow = 1
 
@@ -152,8 +153,9 @@ package struct PeerWelcome: Hashable, Sendable {
         bytes.appendField(3, varint: wall.milliseconds)
         bytes.appendField(4, varint: level.number)
         for store in removed { bytes.appendField(5, varint: UInt64(store.number)) }
-        bytes.appendField(6, bytes: Bytes(zone.utf8))
+        bytes.appendField(6, bytes: Bytes((labels["zone"] ?? "").utf8))
         if chunkWindow > 1 { bytes.appendField(7, varint: UInt64(chunkWindow)) }
+        bytes.appendField(8, labels: labels.filter { $0.key != "zone" })
         return bytes
     }
 
@@ -168,8 +170,9 @@ package struct PeerWelcome: Hashable, Sendable {
             case 3: wall = WallTime(milliseconds: try reader.varint(field))
             case 4: level = ProgramLevel(try reader.varint(field))
             case 5: removed.append(try reader.store(field))
-            case 6: zone = try reader.text(field)
+            case 6: labels["zone"] = try reader.text(field)
             case 7: chunkWindow = Int(clamping: try reader.varint(field))
+            case 8: try reader.label(field, into: &labels)
             default: try reader.skip(field)
             }
         }

@@ -133,7 +133,8 @@ class Engine(Guest):
     def await_three_voters(self):
         """Waits until each region of the compose file's cluster may lose any node."""
         for port in NODE_PORTS:
-            self.until(f"martlet stores --safe-to-stop self --url http://127.0.0.1:{port}")
+            stores = f"martlet stores --json --url http://127.0.0.1:{port}"
+            self.until(f"{stores} | grep -E '\"tolerated_failures\": ?1'")
 
     @contextlib.contextmanager
     def new_addresses(self, compose):

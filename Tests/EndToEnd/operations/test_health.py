@@ -41,6 +41,7 @@ def test_a_rolling_restart_waits_for_a_slow_snapshot(new_cluster):
     assert first.send("GET", f"/v1/stores?safe_to_stop={second.id}").code == "store_needed"
     assert first.send("GET", "/v1/stores?safe_to_stop=9").code == "store_not_found"
     cluster.command("stores", "--safe-to-stop", third.id, "--wait")
+    third.succeed("DELETE", f"/v1/stores/{third.id}/drain")
 
     words = ["stores", "--safe-to-stop", second.id, "--wait", "--url", first.url]
     with subprocess.Popen(

@@ -173,7 +173,7 @@ def test_certificates_that_a_restart_or_a_new_connection_needs(tmp_path: Path) -
             node.url = node.url.replace("https", "http")
         cluster.admit(cluster.nodes)
         first, _, third = cluster.nodes
-        cluster.command("stores", "--safe-to-stop", "1", "--wait")
+        cluster.command("stores", "--safe-to-stop", "2", "--wait")
 
         def objection(store: str) -> str:
             return str(first.send("GET", f"/v1/stores?safe_to_stop={store}").text)

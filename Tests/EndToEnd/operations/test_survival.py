@@ -16,6 +16,10 @@ def zones(node):
     return {zone["name"]: zone.get("may_fail") for zone in survival(node)["zones"]}
 
 
+def may_fail(node):
+    return {(each["label"], each.get("may_fail")) for each in survival(node)["domains"]}
+
+
 def warnings(node):
     return [warning["code"] for warning in survival(node)["warnings"]]
 
@@ -75,6 +79,28 @@ def test_a_needed_zone_fails_only_the_strict_check(new_cluster):
         assert cluster.run(command, "--strict", "--json").returncode == 1
     assert "writes stop without a; writes go on without b" in cluster.command("status")
     assert cluster.leader().metric("martlet_placement_zone_may_fail", 'lost_zone="a"') == 0
+
+
+@pytest.mark.parametrize("replicas", [3, 5], ids=["placed", "everywhere"])
+def test_a_majority_on_one_host_fails_the_strict_check(new_cluster, replicas):
+    cluster = new_cluster(0)
+    cluster.add(1, "--replicas", str(replicas), "--label", "host=a", "--label", "room=1")
+    for host, room in ["a2", "b3"] + ["b4"] * (replicas == 3):
+        cluster.add(1, "--label", f"host={host}", "--label", f"room={room}")
+    for node in cluster:
+        cluster.until(lambda node=node: warnings(node) == ["domain_needed"], "the warning")
+    cluster.until(lambda: "loss of host" in cluster.run("stores", "--strict").stderr, "the text")
+    assert cluster.run("stores", "--strict").returncode == 1
+    if replicas == 5:
+        needed = {"label": "host", "name": "a", "store_ids": ["1", "2"], "may_fail": False}
+        assert needed in survival(cluster[2])["domains"]
+        assert "loss_of_a_host\twrites stop without a; writes go on" in cluster.command("status")
+        labels = 'lost_label="host",lost_domain="a"'
+        assert cluster.leader().metric("martlet_placement_domain_may_fail", labels) == 0
+
+    cluster.command("settings", "--spread-by", "room")
+    for node in cluster:
+        cluster.until(lambda node=node: may_fail(node) == {("room", True)}, "the other label")
 
 
 def test_all_nodes_know_the_archive_and_outlast_the_one_that_was_told(new_cluster):

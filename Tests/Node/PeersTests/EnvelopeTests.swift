@@ -95,6 +95,9 @@ import Testing
         #expect(welcome.encoded == [8, 1, 17, 1, 0, 0, 0, 0, 0, 0, 0, 24, 2])
         welcome.level = ProgramLevel(1)
         #expect(welcome.encoded == [8, 1, 17, 1, 0, 0, 0, 0, 0, 0, 0, 24, 2, 32, 1])
+        welcome.labels = ["zone": "a", "h": "b"]
+        #expect(welcome.encoded.suffix(11) == [50, 1, 97, 66, 6, 10, 1, 104, 18, 1, 98])
+        #expect((try? PeerWelcome(decoding: welcome.encoded)) == welcome)
         let get = RegionRequest(
             number: 5, deadline: Samples.now + .nanoseconds(3),
             commands: [.raw(.get(Key(utf8: "k")))])

@@ -13,13 +13,14 @@ struct HealthTests {
     /// One region that store 1 leads.
     private func health(
         of count: UInt32, without broken: Set<StoreLink> = [], tries: Int = 2,
-        problems: [StoreID: RestartProblem] = [:]
+        problems: [StoreID: RestartProblem] = [:], stopping: Set<StoreID> = []
     ) -> ClusterHealth {
         let members = FakeCluster.membership(Array(1...count))
         var (question, copies) = (CopyQuestion(absent: []), CopyCount())
         for _ in 0..<tries {
             copies = CopyCount()
             (copies.brokenLinks, copies.restartProblems) = (broken, problems)
+            copies.stopping = stopping
             copies.add(.all, members, ledBy: one, without: question.brokenLinks) { _ in true }
             question = copies.close(question, silent: [])
         }
@@ -60,6 +61,23 @@ struct HealthTests {
             }
             #expect(isKept, "\(broken)")
         }
+    }
+
+    @Test(arguments: UInt32(3)...7) func stopsThatOverlapLeaveAMajority(count: UInt32) {
+        let stores = (1...count).map { StoreID($0) }
+        for stopping in subsets(of: stores) where 2 * stopping.count < count {
+            let found = health(of: count, stopping: stopping)
+            for store in stores {
+                let isSafe = 2 * stopping.union([store]).count < count
+                #expect((found.objection(toStopping: store) == nil) == isSafe, "\(stopping)")
+            }
+        }
+    }
+
+    @Test func noStopsOverlapBesideABrokenLink() {
+        let found = health(of: 7, without: [StoreLink(three, two)], stopping: [one])
+        #expect(found.objection(toStopping: two)?.contains("martlet undrain 1") == true)
+        #expect(found.objection(toStopping: one) == nil)
     }
 
     @Test(arguments: [false, true]) func aStoreThatWouldNotReturnIsKept(isInUse: Bool) {

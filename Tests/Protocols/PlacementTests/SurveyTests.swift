@@ -83,7 +83,8 @@ struct SurveyTests {
         question.archive = archive
         (archive.restorable, archive.gap) = (mark, .init(.zero))
         (archive.writer.isEncrypted, archive.writer.flushSeconds) = (false, 5)
-        (protection.fewestCopies, protection.neededZones) = (0, ["a", "b"])
+        (protection.fewestCopies, health.copies.stopping) = (0, Self.stores)
+        protection.needed = [.init("zone", "a"), .init("host", "a/1"), .init("host", "a/2")]
         protection.isEncrypted = [StoreID(1): true, StoreID(2): false]
         (protection.archive, protection.backupSentAt) = (archive, WallTime(milliseconds: 7))
         protection.goal = .init(replicas: 7, possible: 5, voters: 3)
@@ -98,6 +99,7 @@ struct SurveyTests {
             .question(.copies(question)), .question(.leaders(among: Self.stores)), .answer(health),
             .question(.load), .question(.sizes(Self.asked + [.all, KeyRange(end: .least)])),
             .answer(nil), .answer(Survey.Answer()), .answer(Self.load(0..<7)), .answer(zeros),
+            .question(.stop(.proposed)), .question(.stop(.approved)),
         ]
         for message in bodies.map({ SurveyMessage(number: .max, $0) }) {
             let again = try Schema.placement.rewritten("placement.SurveyMessage") {

@@ -22,6 +22,9 @@ struct StoresCommand: AsyncParsableCommand {
               martlet stores --safe-to-stop 3 --wait
               martlet stores --remove 3
 
+            A store that may stop counts as stopping for two minutes, so that no
+            other check relies on it. Its restart or martlet undrain ends that.
+
             If regions are on a subset of the stores, a removal first copies the store's
             replicas to others. It continues if the command is interrupted, and martlet
             undrain cancels it.
@@ -102,6 +105,8 @@ struct StoresCommand: AsyncParsableCommand {
         }
         var line = ProgressLine()
         var canWaitingHelp = wait
+        // While a lost store is being replaced, the list has neither it nor its successor.
+        var mostStores = 0
         while true {
             let server = try connection.connect()
             let target = Bytes("/v1/stores?safe_to_stop=\(store)".utf8)
@@ -109,9 +114,12 @@ struct StoresCommand: AsyncParsableCommand {
             let problem = ServerProblem(response)
             guard response.status != 503 || !canWaitingHelp || .now >= end else {
                 // The next answer decides, because the store may have been emptied meanwhile.
-                canWaitingHelp = await server.clusterView()?.hasTooFewCopies(toSpare: store) != true
+                let view = await server.clusterView()
+                mostStores = max(mostStores, view?.stores.count ?? 0)
+                canWaitingHelp = view?.hasTooFewCopies(toSpare: store, among: mostStores) != true
                 line.show(TextTable.printable(problem.detail ?? ""))
-                try await Task.sleep(for: .milliseconds(250))
+                // Two commands that ask at the same moments would refuse each other again.
+                try await Task.sleep(for: .milliseconds(Int.random(in: 150...350)))
                 continue
             }
             line.clear()

@@ -231,15 +231,16 @@ extension ClusterView {
     var voters: [Store] { stores.filter(\.isSystemVoter) }
 
     /// Whether that store stays needed until an operator adds stores or replicas.
-    func hasTooFewCopies(toSpare name: String) -> Bool {
+    /// - Parameter count: the number of stores on which the cluster can count.
+    func hasTooFewCopies(toSpare name: String, among count: Int) -> Bool {
         guard let store = stores.first(where: { $0.id.number == UInt32(name) }) else {
             return false
         }
-        guard isActive else { return stores.count < 3 && store.isSystemVoter }
+        guard isActive else { return count < 3 && store.isSystemVoter }
         guard let placement, placement.moves == 0, store.placement?.state == "up",
             store.placement?.regions != 0
         else { return false }
-        return min(placement.replicas ?? .max, stores.count) < 3
+        return min(placement.replicas ?? .max, count) < 3
     }
 
     var reachesMajority: Bool { voters.count(where: \.isReachable) > voters.count / 2 }

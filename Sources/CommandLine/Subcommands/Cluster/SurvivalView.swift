@@ -40,10 +40,12 @@ struct SurvivalView {
     }
 
     var facts: [(name: String, value: String)] {
-        let all = [
-            ("loss of a store", lossOfStore), ("loss of a zone", lossOfZone),
-            ("loss of all nodes", lossOfAll), ("not encrypted", plain),
-        ]
+        var all = [("loss of a store", lossOfStore), ("loss of a zone", lossOfZone)]
+        let domains = Dictionary(grouping: survival.objects("domains")) { $0.text("label") ?? "" }
+        for (label, own) in domains.sorted(by: { $0.key < $1.key }) {
+            all.append(("loss of a \(TextTable.printable(label))", Self.loss(of: own)))
+        }
+        all += [("loss of all nodes", lossOfAll), ("not encrypted", plain)]
         let copies = survival.text("fewer_copies").map { [("copies", $0)] } ?? []
         return (all + copies).map { ($0, TextTable.printable($1)) }
     }
@@ -58,12 +60,15 @@ struct SurvivalView {
 
     private var lossOfZone: String {
         let zones = survival.objects("zones")
-        guard !zones.isEmpty else { return "unknown; no store has the label zone" }
+        return zones.isEmpty ? "unknown; no store has the label zone" : Self.loss(of: zones)
+    }
+
+    private static func loss(of domains: [AnswerObject]) -> String {
         let verdicts: [(Bool?, String)] = [
             (false, "writes stop without"), (true, "writes go on without"), (nil, "unknown for"),
         ]
         return verdicts.compactMap { mayFail, words in
-            let names = zones.filter { $0.flag("may_fail") == mayFail }.compactMap {
+            let names = domains.filter { $0.flag("may_fail") == mayFail }.compactMap {
                 $0.text("name")
             }
             return names.isEmpty ? nil : "\(words) \(names.joined(separator: " or "))"

@@ -117,12 +117,8 @@ final class StoreDirectory: @unchecked Sendable {
     private func listStores(_ asker: Asker, ifSafeToStop store: StoreID? = nil) {
         reader.stores(about: own) { [self] result in
             guard case .success(.stores(let report)) = result else { return answer(result, asker) }
-            surveyor.addHealth(to: report, examiningFiles: store != nil) { [self] report in
-                if let store, let objection = report.health?.objection(toStopping: store) {
-                    return answer(.failure(Problem(.storeNeeded, objection)), asker)
-                }
-                answer(.success(.stores(report)), asker)
-            }
+            if let store { return surveyor.approveStop(of: store, with: report, reply(to: asker)) }
+            surveyor.addHealth(to: report) { self.answer(.success(.stores($0)), asker) }
         }
     }
 
@@ -166,6 +162,7 @@ final class StoreDirectory: @unchecked Sendable {
             }
             (view.ownAddress, view.called) = (peers.ownAddress, peers.table.called)
             view.absent = Set(view.members.filter { !reader.reaches($0) })
+            view.isExcluded = peers.wasRemoved || peers.isLeftBehind
             step(event(view))
         }
     }
@@ -192,7 +189,9 @@ final class StoreDirectory: @unchecked Sendable {
             ask(call.request, wait: call.wait) { [self] answer in
                 step(for: call.asker, firstStatus) { .answered(call, answer, $0) }
             }
-        case .undrain: switchboard.post(0, [.shard(.placement(.undrained))])
+        case .undrain:
+            surveyor.callOffStop()
+            switchboard.post(0, [.shard(.placement(.undrained))])
         case .learn(let store, let address): peers.addresses.learn(store, address)
         case .forget(let store):
             peers.logger.notice(
@@ -249,6 +248,7 @@ extension StoreDirectory {
         if let ending { return ending.futureResult }
         let promise = peers.loop.makePromise(of: Void.self)
         ending = promise
+        surveyor.note(.approved)
         step(.ends(firstStatus, reader.state))
         countLeaders()
         return promise.futureResult

@@ -1,6 +1,6 @@
 /// Carries out the surveys of load, sizes and health, and answers those of other stores.
 ///
-/// Their messages go from hub to hub and reach no unit, because a survey changes nothing.
+/// Their messages go from hub to hub and reach no unit, because a survey changes no data.
 internal import API
 internal import Base
 internal import Logging
@@ -29,6 +29,8 @@ final class Surveyor: @unchecked Sendable {
     var reach = LeaderReach()
     /// What the gateways were told last.
     var serviceProblem: String?
+    /// This store counts as about to stop until then; see `approveStop`.
+    var stopsUntil = Instant.origin
     private let meter: SizeMeter
     private var open: [UInt64: Open] = [:]
     /// Those that wait for the next count of copies; nil while none runs.
@@ -106,7 +108,8 @@ final class Surveyor: @unchecked Sendable {
         let asked = stores.filter { !question.absent.contains($0) }
         begin(.copies(question), among: asked, wait: Limits.healthSurveyWait) { [self] in
             var copies = $0.sum.copies
-            copies.protection.zones = zones
+            // The leaders of the previous release judge only the zones.
+            copies.protection.levels = levels.filter { $0.label == FailureLevel.zone || isUpgraded }
             let next = copies.close(question, silent: $0.missing)
             guard !copies.isComplete, triesLeft > 1 else { return done(copies) }
             _ = peers.loop.schedule(at: Clocks.monotonic() + Limits.healthSurveyRetry) {
@@ -131,15 +134,19 @@ final class Surveyor: @unchecked Sendable {
     }
 
     /// The cluster records labels only once it is active. Until then all stores greet each other.
-    private var zones: [StoreID: String] {
+    private var levels: [FailureLevel] {
         let recorded = reader.state?.stores
-        var zones: [StoreID: String] = [:]
+        var labels: [StoreID: [String: String]] = [:]
         for store in stores {
-            zones[store] = recorded?[store]?.labels["zone"] ?? peers.distances.zones[store]
+            let reported = recorded?[store]?.labels ?? [:]
+            labels[store] = reported.isEmpty ? peers.labels[store] : reported
         }
-        zones[reader.own] = diagnosis.settings.labels["zone"]
-        return zones
+        labels[reader.own] = diagnosis.settings.labels
+        let spreadBy = peers.switchboard.all.first?.inspect { $0.spreadBy } ?? []
+        return FailureLevel.all(of: labels, spreadBy: spreadBy)
     }
+
+    var isUpgraded: Bool { peers.switchboard.all.first?.inspect { $0.hasFinishedUpgrade } == true }
 
     var stores: [StoreID] {
         if let state = reader.state { return Array(state.stores.keys) }
@@ -198,9 +205,12 @@ final class Surveyor: @unchecked Sendable {
         case .inquiry(let inquiry): answer(inquiry, done: done)
         case .leaders(let stores): done(leaders(among: stores, on: first))
         case .sizes(let ranges): measure(ranges, on: first, done: done)
+        case .stop(let notice):
+            note(notice)
+            done(Survey.Answer())
         case .copies(var asked):
             archive.learn(asked.archive, at: Clocks.monotonic())
-            asked.zones = zones
+            asked.levels = levels
             let count: RestartCheck.Caller = { [self, asked] in
                 collect(.copies(asked), from: cores, into: condition(on: first), done: done)
             }
@@ -217,6 +227,7 @@ final class Surveyor: @unchecked Sendable {
         if scraper.workers.writeWait >= DiskEvents.stopNotice {
             answer.copies.stopped = [reader.own]
         }
+        if Clocks.monotonic() < stopsUntil { answer.copies.stopping = [reader.own] }
         answer.copies.links[reader.own] = first.inspect {
             $0.linkReport(with: peers.shownRoundTrips)
         }

@@ -213,7 +213,7 @@ final class PeerClient {
         // An IPv6 address has colons, and an IPv4 address no letters.
         let isName = origin.host.contains(where: \.isLetter) && !origin.host.contains(":")
         options.connectTimeout = Limits.peerConnectTimeout
-        if isName, hasTimedOut { options.connectTimeout += Limits.peerLookupTimeout }
+        if isName, hasTimedOut { options.lookupAllowance = Limits.peerLookupTimeout }
         attemptedAt = Clocks.monotonic()
         snapshots.destination = (origin, options)
         attempt.connect(to: origin, options: options, tls: tls)
@@ -271,7 +271,7 @@ final class PeerClient {
             }
         }
         level = welcome.level
-        hub.note(zone: welcome.zone, of: store)
+        hub.note(labels: welcome.labels, of: store)
         step(.welcomed(lane))
     }
 
@@ -291,6 +291,7 @@ final class PeerClient {
             switch ProblemCode(rawValue: problem.code ?? "") {
             case .storeRemoved: hub.isRemoved(detail)
             case .storeLeftBehind:
+                hub.isLeftBehind = true
                 hub.isOutside(OutsideClaim(reason: detail, refusesKeys: false))
             case .storeCopied:
                 hub.giveWay(

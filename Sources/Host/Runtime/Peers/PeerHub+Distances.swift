@@ -10,9 +10,10 @@ extension PeerHub {
         if distances.follow(roundTrip, to: store) { publishDistances() }
     }
 
-    func note(zone: String, of store: StoreID) {
-        guard distances.zones[store] ?? "" != zone else { return }
-        distances.zones[store] = zone.isEmpty ? nil : zone
+    func note(labels new: [String: String], of store: StoreID) {
+        guard labels[store] ?? [:] != new else { return }
+        labels[store] = new.isEmpty ? nil : new
+        (distances.zones[store], distances.hasLabelledStore) = (new["zone"], !labels.isEmpty)
         publishDistances()
     }
 

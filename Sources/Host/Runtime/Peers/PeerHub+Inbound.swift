@@ -162,7 +162,7 @@ extension PeerHub {
             var welcome = PeerWelcome(
                 incarnation: settings.identity.incarnation, wall: Clocks.wall(),
                 level: announcedLevel)
-            (welcome.zone, welcome.chunkWindow) = (settings.zone, stream.chunkWindow)
+            (welcome.labels, welcome.chunkWindow) = (settings.labels, stream.chunkWindow)
             send(welcome, after: hello, on: name, at: stream.place)
             if hello.lane == .urgent {
                 logger.info(

@@ -31,8 +31,7 @@ final class PeerHub: @unchecked Sendable {
         var identity: PeerIdentity
         /// The creation time of the store.
         var created: WallTime
-        /// The label `zone` of the store; empty if it has none.
-        var zone: String
+        var labels: [String: String]
         /// `--hold-upgrade`
         var holdsUpgrade: Bool
         var trust: PeerTrust
@@ -71,6 +70,8 @@ final class PeerHub: @unchecked Sendable {
     private var levels = ClusterLevel()
     /// What the shard was told last.
     var distances = StoreDistances()
+    /// The labels of each other store, as of its last greeting.
+    var labels: [StoreID: [String: String]] = [:]
     var senders: [StoreID: SnapshotSender] = [:]
     var snapshotQueue = SnapshotQueue()
     var snapshotPace = SnapshotPace()
@@ -95,7 +96,9 @@ final class PeerHub: @unchecked Sendable {
     var inbound: [PeerTable.StreamID: InboundStream] = [:]
     var streamNames: [StreamPlace: PeerTable.StreamID] = [:]
     var lastStream: UInt64 = 0
-    private var isRemoved = false
+    private(set) var wasRemoved = false
+    /// Whether the cluster was recovered without this store.
+    var isLeftBehind = false
     /// Set while other stores claim this store or its address; see `isOutside`.
     private(set) var outside: Scheduled<Void>?
     private let hasEnded = Atomic(false)
@@ -280,8 +283,8 @@ final class PeerHub: @unchecked Sendable {
 
     /// Another store reports that the cluster has removed this one, which is permanent.
     func isRemoved(_ reason: String) {
-        guard !isRemoved else { return }
-        isRemoved = true
+        guard !wasRemoved else { return }
+        wasRemoved = true
         logger.error("\(reason)", metadata: ["event": "store_removed"])
         addresses.noteRemoval(reason)
         tellGateways(.removed(reason))

@@ -16,6 +16,10 @@ extension JSONWriter {
         beginArray()
         for zone in survival.zones { write(zone) }
         endArray()
+        name("domains")
+        beginArray()
+        for domain in survival.otherDomains { write(domain) }
+        endArray()
         if let archive = protection.archive { write(archive) }
         if let time = protection.backupSentAt { member("backup_sent_at", time.rfc3339) }
         name("warnings")
@@ -31,14 +35,15 @@ extension JSONWriter {
         endObject()
     }
 
-    private mutating func write(_ zone: Survival.Zone) {
+    private mutating func write(_ domain: Survival.Domain) {
         beginObject()
-        member("name", zone.name)
+        if domain.label != FailureLevel.zone { member("label", domain.label) }
+        member("name", domain.name)
         name("store_ids")
         beginArray()
-        for store in zone.stores { string("\(store)") }
+        for store in domain.stores { string("\(store)") }
         endArray()
-        if let mayFail = zone.mayFail { member("may_fail", mayFail) }
+        if let mayFail = domain.mayFail { member("may_fail", mayFail) }
         endObject()
     }
 

@@ -18,7 +18,7 @@ extension Bytes {
         appendField(number, optionalVarint: store.map { UInt64($0.number) })
     }
 
-    mutating func appendField(_ number: UInt32, labels: [String: String]) {
+    package mutating func appendField(_ number: UInt32, labels: [String: String]) {
         for (name, value) in labels.sorted(by: { $0.key < $1.key }) {
             appendMessage(number) { bytes in
                 bytes.appendField(1, text: name)
@@ -51,7 +51,9 @@ extension WireReader {
         min(try varint(field), 1 << 42)
     }
 
-    mutating func label(_ field: Field, into labels: inout [String: String]) throws(DecodeError) {
+    package mutating func label(_ field: Field, into labels: inout [String: String])
+        throws(DecodeError)
+    {
         var reader = try message(field)
         var (name, value) = ("", "")
         while let field = try reader.next() {

@@ -9,13 +9,18 @@ extension Protection {
         guard self != Protection() else { return }
         bytes.appendMessage(number) { bytes in
             bytes.appendField(1, optionalVarint: fewestCopies.map { UInt64(clamping: $0) })
-            for zone in neededZones.sorted() { bytes.appendField(2, text: zone) }
+            for zone in needed.sorted() where zone.label == FailureLevel.zone {
+                bytes.appendField(2, text: zone.name)
+            }
             for (store, isEncrypted) in isEncrypted.sorted(by: { $0.key < $1.key }) {
                 bytes.appendField(isEncrypted ? 3 : 4, store: store)
             }
             archive?.append(5, to: &bytes)
             bytes.appendField(6, optionalVarint: backupSentAt?.milliseconds)
             goal?.append(7, to: &bytes)
+            for domain in needed.sorted() where domain.label != FailureLevel.zone {
+                bytes.appendField(9, labels: [domain.label: domain.name])
+            }
         }
     }
 
@@ -25,12 +30,16 @@ extension Protection {
         while let field = try reader.next() {
             switch field.number {
             case 1: fewestCopies = try reader.count(field)
-            case 2: neededZones.insert(try reader.text(field))
+            case 2: needed.insert(FailureDomain(FailureLevel.zone, try reader.text(field)))
             case 3: isEncrypted[try reader.store(field)] = true
             case 4: isEncrypted[try reader.store(field)] = false
             case 5: archive = try ArchiveReport(reading: reader.message(field))
             case 6: backupSentAt = WallTime(milliseconds: try reader.varint(field))
             case 7: goal = try CopyGoal(reading: reader.message(field))
+            case 9:
+                var domain: [String: String] = [:]
+                try reader.label(field, into: &domain)
+                needed.formUnion(domain.map { FailureDomain($0, $1) })
             default: try reader.skip(field)
             }
         }

@@ -30,6 +30,8 @@ extension SurveyMessage {
                 copies.append(7, to: &bytes)
             case .question(.inquiry(let inquiry)):
                 bytes.appendMessage(9) { inquiry.appendFields(to: &$0) }
+            case .question(.stop(let notice)):
+                bytes.appendField(10, varint: notice == .approved ? 2 : 1)
             case .answer(let answer?): bytes.appendMessage(4) { answer.appendFields(to: &$0) }
             case .answer(nil): bytes.appendField(5, bool: true)
             }
@@ -57,6 +59,7 @@ extension SurveyMessage {
                 body = .question(.leaders(among: stores))
             case 8: examinesFiles = try reader.bool(field)
             case 9: body = .question(.inquiry(try Inquiry(reading: reader.message(field))))
+            case 10: body = .question(.stop(try reader.varint(field) == 2 ? .approved : .proposed))
             default: try reader.skip(field)
             }
         }
@@ -221,6 +224,7 @@ extension CopyCount {
             bytes.appendField(21, count: leadersOutsideZone)
             for store in stopped.sorted() { bytes.appendField(22, store: store) }
             protection.append(23, to: &bytes)
+            for store in stopping.sorted() { bytes.appendField(24, store: store) }
         }
     }
 
@@ -246,6 +250,7 @@ extension CopyCount {
             case 21: leadersOutsideZone = try reader.count(field)
             case 22: stopped.insert(try reader.store(field))
             case 23: protection = try Protection(reading: reader.message(field))
+            case 24: stopping.insert(try reader.store(field))
             default: try reader.skip(field)
             }
         }

@@ -40,6 +40,8 @@ package struct CopyCount: Hashable, Sendable {
     package var restartProblems: [StoreID: RestartProblem] = [:]
     /// The stores whose writes have waited long for their storage engine.
     package var stopped: Set<StoreID> = []
+    /// The stores that are about to stop; see `StopNotice`.
+    package var stopping: Set<StoreID> = []
     package var links: [StoreID: LinkReport] = [:]
     package var leadersOutsideZone = 0
     package var protection = Protection()
@@ -60,6 +62,8 @@ package struct CopyCount: Hashable, Sendable {
         coverage == Coverage(of: .all) && counted.isDisjoint(with: absent) && areLinksCounted
     }
 
+    package func hasAnswered(_ store: StoreID) -> Bool { protection.isEncrypted[store] != nil }
+
     /// Completes the sum of all answers, and returns the question for another try.
     package mutating func close(_ question: CopyQuestion, silent: Set<StoreID>) -> CopyQuestion {
         var next = question
@@ -76,7 +80,7 @@ package struct CopyCount: Hashable, Sendable {
 
     package mutating func add(
         _ range: KeyRange, _ membership: Membership, ledBy leader: StoreID,
-        without broken: Set<StoreLink>, zones: [StoreID: String] = [:], keepsUp: (ReplicaID) -> Bool
+        without broken: Set<StoreLink>, levels: [FailureLevel] = [], keepsUp: (ReplicaID) -> Bool
     ) {
         let reached = membership.everyone.filter {
             keepsUp($0) && !broken.contains(StoreLink(leader, $0.store))
@@ -86,7 +90,10 @@ package struct CopyCount: Hashable, Sendable {
             let good = voters.ids.filter(reached.contains).map(\.store)
             spare = min(spare ?? .max, good.count - voters.majority)
             counted.formUnion(good)
-            protection.add(good: good, majority: voters.majority, in: zones, without: broken)
+            protection.fewestCopies = min(protection.fewestCopies ?? .max, good.count)
+            for level in levels {
+                protection.judge(level, good: good, majority: voters.majority, without: broken)
+            }
             if good.count <= voters.majority { needed.formUnion(good) }
             guard !broken.isEmpty else { continue }
             let electors = broken.connectedCount(of: good.filter { $0 != leader })
@@ -109,6 +116,7 @@ package struct CopyCount: Hashable, Sendable {
         brokenLinks.formUnion(other.brokenLinks)
         restartProblems.merge(other.restartProblems) { $1 }
         stopped.formUnion(other.stopped)
+        stopping.formUnion(other.stopping)
         links.merge(other.links) { $1 }
         leadersOutsideZone += other.leadersOutsideZone
         protection.add(other.protection)
@@ -164,7 +172,7 @@ package struct ClusterHealth: Hashable, Sendable {
                 + "\(other.value.text)."
         }
         guard state == .unknown || state == .unavailable || copies.needed.contains(store) else {
-            return nil
+            return overlap(with: store)
         }
         let fact =
             switch state {
@@ -187,5 +195,16 @@ package struct ClusterHealth: Hashable, Sendable {
         }
         return "\(fact) Wait for store \(other), which is behind in "
             + "\(copies.behind[other] ?? 0) of its regions."
+    }
+
+    /// The objection if too many stores would stop together. It assumes the worst, which is that
+    /// they share a region, and lasts only until the others have really stopped.
+    private func overlap(with store: StoreID) -> String? {
+        let others = copies.stopping.intersection(copies.counted).subtracting([store])
+        guard let other = others.min(), copies.counted.contains(store),
+            others.count >= toleratedFailures || !copies.brokenLinks.isEmpty
+        else { return nil }
+        return "Store \(other) is about to stop, and some region may need store \(store) then. Ask "
+            + "again after that stop, or call it off with: martlet undrain \(other)"
     }
 }

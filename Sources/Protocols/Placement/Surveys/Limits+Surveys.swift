@@ -29,6 +29,11 @@ extension Limits {
     package static let healthSurveyRetry = Duration.milliseconds(30)
     /// How often the leader of region 1 asks, for its planner and its metrics.
     package static let healthSurveyPause = Duration.seconds(2)
+    /// The time for a check whether a store may stop: twice that of surveys with a silent store.
+    /// Two checks that have refused each other delay the next ones for so long.
+    package static let stopProposal = Duration.seconds(10)
+    /// The time from the approval of a stop to the stop, in which a package can be installed.
+    package static let stopApproval = Duration.seconds(120)
     /// The broken links in one question: 10 KB. With more of them the health is unknown.
     package static let brokenLinksMax = 1_024
     /// How often a store examines the files that its next start needs.

@@ -9,6 +9,8 @@ package struct StoreDistances: Hashable, Sendable {
     package private(set) var roundTrips: [StoreID: Duration] = [:]
     /// The label `zone` of each store that has one, as of its last greeting.
     package var zones: [StoreID: String] = [:]
+    /// Whether some store has any label, as of its last greeting.
+    package var hasLabelledStore = false
     /// Whether some link is slow enough to matter for the place of a leader.
     package private(set) var hasFarStore = false
 

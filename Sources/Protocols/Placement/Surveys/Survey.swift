@@ -15,6 +15,8 @@ package struct Survey: Sendable {
         /// Which of these stores each store reaches and follows in some region.
         case leaders(among: Set<StoreID>)
         indirect case inquiry(Inquiry)
+        /// The store that is asked is about to stop. Its answer is empty.
+        case stop(StopNotice)
     }
 
     package struct Answer: Hashable, Sendable {
@@ -77,10 +79,20 @@ package struct CopyQuestion: Hashable, Sendable {
     /// What the asking store knows about the archive. All stores keep it, so that it outlasts the
     /// restart of any.
     package var archive: ArchiveReport?
-    /// The zones are not sent: each store adds those that it knows.
-    package var zones: [StoreID: String] = [:]
+    /// The labels are not sent: each store adds those that it knows.
+    package var levels: [FailureLevel] = []
 
     package init(absent: Set<StoreID>) { self.absent = absent }
+}
+
+/// How certain it is that a store will stop.
+package enum StopNotice: Hashable, Sendable {
+    /// A check is under way.
+    case proposed
+    case approved
+
+    /// How long the store then counts as about to stop.
+    package var lifetime: Duration { self == .approved ? Limits.stopApproval : Limits.stopProposal }
 }
 
 /// A checksum of key ranges. Each adds a hash of its end and subtracts one of its start, so pieces

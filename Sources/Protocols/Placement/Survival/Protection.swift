@@ -1,13 +1,13 @@
-/// The part of a survey of health that is about greater losses than that of a store: a zone, all
-/// nodes, or a stolen disk.
+/// The part of a survey of health that is about greater losses than that of a store: a host, a
+/// zone, all nodes, or a stolen disk.
 package import Base
 package import Replication
 
 package struct Protection: Hashable, Sendable {
     /// The fewest good copies of a region; nil without a region.
     package var fewestCopies: Int?
-    /// The zones without which some region has no majority.
-    package var neededZones: Set<String> = []
+    /// The domains without which some region has no majority.
+    package var needed: Set<FailureDomain> = []
     /// Whether each store is encrypted. Every store that sends a `Protection` has an entry.
     package var isEncrypted: [StoreID: Bool] = [:]
     package var archive: ArchiveReport?
@@ -18,7 +18,7 @@ package struct Protection: Hashable, Sendable {
 
     // The store that has asked adds the rest.
 
-    package var zones: [StoreID: String] = [:]
+    package var levels: [FailureLevel] = []
     package var exceededQuotas = 0
 
     package init() {}
@@ -30,24 +30,28 @@ package struct Protection: Hashable, Sendable {
         return goal.warning
     }
 
-    /// Counts one set of voters. A store without a zone may be in any zone, so it does not count
-    /// towards the majority that survives the loss of one.
-    mutating func add(
-        good: [StoreID], majority: Int, in zones: [StoreID: String], without broken: Set<StoreLink>
+    /// Finds the domains that one set of voters needs. A store without the label may be in any
+    /// domain, so it does not count towards the majority that survives the loss of one.
+    mutating func judge(
+        _ level: FailureLevel, good: [StoreID], majority: Int, without broken: Set<StoreLink>
     ) {
-        fewestCopies = min(fewestCopies ?? .max, good.count)
-        let labelled = good.filter { zones[$0] != nil }
-        guard labelled.count >= majority else { return neededZones.formUnion(zones.values) }
-        for zone in labelled.compactMap({ zones[$0] }) where !neededZones.contains(zone) {
-            let rest = labelled.filter { zones[$0] != zone }
-            let electors = broken.isEmpty ? rest.count : broken.connectedCount(of: rest)
-            if electors < majority { neededZones.insert(zone) }
+        let names = good.compactMap { level.names[$0] }
+        guard names.count >= majority else {
+            return needed.formUnion(level.names.values.lazy.map { FailureDomain(level.label, $0) })
+        }
+        for name in names {
+            var electors = names.count { $0 != name }
+            if !broken.isEmpty {
+                electors = broken.connectedCount(
+                    of: good.filter { level.names[$0] ?? name != name })
+            }
+            if electors < majority { needed.insert(FailureDomain(level.label, name)) }
         }
     }
 
     package mutating func add(_ other: Protection) {
         if let theirs = other.fewestCopies { fewestCopies = min(fewestCopies ?? .max, theirs) }
-        neededZones.formUnion(other.neededZones)
+        needed.formUnion(other.needed)
         isEncrypted.merge(other.isEncrypted) { $1 }
         archive = other.archive?.merged(with: archive) ?? archive
         backupSentAt = [backupSentAt, other.backupSentAt].compactMap { $0 }.max()

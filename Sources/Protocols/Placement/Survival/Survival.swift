@@ -2,11 +2,14 @@
 package import Replication
 
 package struct Survival: Sendable {
-    package struct Zone: Hashable, Sendable {
+    package struct Domain: Hashable, Sendable {
+        package let label: String
         package let name: String
         package let stores: [StoreID]
-        /// Whether every region keeps a majority without the zone; nil if that is not known.
+        /// Whether every region keeps a majority without the domain; nil if that is not known.
         package let mayFail: Bool?
+        /// See `FailureLevel.isMeantToFail`.
+        package let isMeantToFail: Bool
     }
 
     /// A protection that the operator has asked for, and does not have.
@@ -16,7 +19,7 @@ package struct Survival: Sendable {
         package let advice: String
     }
 
-    package let zones: [Zone]
+    private let domains: [Domain]
     /// The fewest good copies of a region; nil if that is not known.
     package let copies: Int?
     private let protection: Protection
@@ -27,16 +30,26 @@ package struct Survival: Sendable {
         // A store that has sent no `Protection` must not make its regions look safe.
         let running = count.counted.union(count.behind.keys).subtracting(count.absent)
         let isKnown = count.isComplete && running.isSubset(of: protection.isEncrypted.keys)
-        let members = Dictionary(grouping: protection.zones, by: \.value)
-        zones = members.sorted { $0.key < $1.key }.map { name, stores in
-            let isNeeded = health.state == .unavailable || protection.neededZones.contains(name)
-            return Zone(
-                name: name, stores: stores.map(\.key).sorted(),
-                mayFail: isNeeded || isKnown ? !isNeeded : nil)
+        domains = protection.levels.flatMap { level in
+            let members = Dictionary(grouping: level.names, by: \.value)
+            let isMeantToFail = level.isMeantToFail
+            return members.sorted { $0.key < $1.key }.map { name, stores in
+                let isNeeded =
+                    health.state == .unavailable
+                    || protection.needed.contains(FailureDomain(level.label, name))
+                return Domain(
+                    label: level.label, name: name, stores: stores.map(\.key).sorted(),
+                    mayFail: isNeeded || isKnown ? !isNeeded : nil, isMeantToFail: isMeantToFail)
+            }
         }
         copies = isKnown ? protection.fewestCopies : nil
         (self.protection, isHealthy) = (protection, health.state == .ok)
     }
+
+    package var zones: [Domain] { domains.filter { $0.label == FailureLevel.zone } }
+
+    /// The domains of the other labels, such as racks and hosts.
+    package var otherDomains: [Domain] { domains.filter { $0.label != FailureLevel.zone } }
 
     /// That a region has fewer copies than `replicas`, and why; nil if none is known to.
     package var fewerCopies: String? {
@@ -46,7 +59,8 @@ package struct Survival: Sendable {
     /// The most urgent one comes first.
     package var warnings: [Warning] {
         let ofCopies = isHealthy ? protection.fewerCopies : nil
-        return [ofQuotas, ofArchive, ofZones, ofCopies, ofPlainStores, ofPlainArchive]
+        let ofLevels = protection.levels.map(warning(of:))
+        return ([ofQuotas, ofArchive] + ofLevels + [ofCopies, ofPlainStores, ofPlainArchive])
             .compactMap { $0 }
     }
 
@@ -75,18 +89,26 @@ package struct Survival: Sendable {
         }
     }
 
-    /// Warns of zones whose loss would stop writes. A cluster in one zone is not expected to
-    /// survive that, and a degraded cluster has a warning with the cause already.
-    private var ofZones: Warning? {
-        let needed = zones.filter { $0.mayFail == false }.map(\.name)
-        guard zones.count > 1, isHealthy, !needed.isEmpty else { return nil }
+    /// Warns of domains whose loss would stop writes. A degraded cluster has a warning with the
+    /// cause already.
+    private func warning(of level: FailureLevel) -> Warning? {
+        let (label, own) = (level.label, domains.filter { $0.label == level.label })
+        let needed = own.filter { $0.mayFail == false }.map(\.name)
+        guard level.isMeantToFail, isHealthy, !needed.isEmpty else { return nil }
+        let isZone = label == FailureLevel.zone
+        let ofFew =
+            isZone
+            ? "add a store in a third zone"
+            : "spread the stores over at least three values of the label \(label)"
+        let ofSettings =
+            "see martlet moves; every store needs a \(label), and martlet settings needs balance"
+            + (isZone
+                ? ", three replicas or more, and zone first in spread_by"
+                : " and three replicas or more; no \(label) may have half of a region's voters")
         return Warning(
-            code: "zone_needed",
-            fact: "the loss of zone \(needed.joined(separator: " or ")) would stop writes",
-            advice: zones.count < 3
-                ? "add a store in a third zone"
-                : "see martlet moves; every store needs a zone, and martlet settings needs "
-                    + "balance, three replicas or more, and zone first in spread_by")
+            code: isZone ? "zone_needed" : "domain_needed",
+            fact: "the loss of \(label) \(needed.joined(separator: " or ")) would stop writes",
+            advice: own.count < 3 ? ofFew : ofSettings)
     }
 
     private var hasEncryptedStore: Bool { protection.isEncrypted.values.contains(true) }

@@ -49,7 +49,7 @@ import Testing
             let table = try String(
                 contentsOf: Tool.root.appending(path: "docs/reference/metrics.md"), encoding: .utf8)
             let names: [Substring] = table.matches(of: /(?m)^\| `(\w+)` \|/).map { $0.1 }
-            let unused = /_(peer_round_trip|zone_may_fail|archive_(state|age|encrypted))/
+            let unused = /_(peer_round_trip|(zone|domain)_may_fail|archive_(state|age|encrypted))/
             let listed: [Substring] =
                 names
                 // This node has no links, tokens, quotas, indexes, zone or archive.

@@ -62,6 +62,23 @@ struct StoreChangesTests {
         expect(.told(second, .done), makes: [.yielded])
     }
 
+    @Test mutating func onlyAFormerMemberMayStopUnchecked() throws {
+        var view = try Self.view([1, 2])
+        (view.table[view.own], view.table.next) = ("http://one", 4)
+        func ask(_ store: UInt32) -> StoreChanges.Event {
+            .asked(.mayStop(StoreID(store)), Self.asker(1), view)
+        }
+        expect(ask(1), makes: [.done(Self.asker(1), .stores(ifSafeToStop: view.own))])
+        expect(ask(3), makes: [.done(Self.asker(1), .stores())])
+        // The table changes first, so store 2 still votes.
+        for store: UInt32 in [2, 4] {
+            let effects = step(ask(store))
+            #expect(Self.refusal(effects)?.code == .storeNotFound)
+        }
+        view.isExcluded = true
+        expect(ask(1), makes: [.done(Self.asker(1), .stores())])
+    }
+
     @Test mutating func aRegionWithoutALocalReplicaIsReferredToItsLeader() throws {
         var view = try Self.view([1])
         view.status = nil

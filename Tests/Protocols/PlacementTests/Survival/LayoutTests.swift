@@ -45,15 +45,17 @@ struct LayoutTests {
     /// One region with a voter on each store.
     private func survival(
         _ layout: String, good: [UInt32]? = nil, broken: Set<StoreLink> = [],
-        change: (inout Protection) -> Void = { _ in }
+        label: String = "zone", change: (inout Protection) -> Void = { _ in }
     ) -> Survival {
         let all = Array(1...UInt32(layout.count))
         let members = FakeCluster.membership(all)
         var copies = CopyCount()
-        copies.add(.all, members, ledBy: StoreID(1), without: broken, zones: zones(layout)) {
+        let labels = zones(layout).mapValues { [label: $0] }
+        let levels = FailureLevel.all(of: labels, spreadBy: PlacementSettings().spreadBy)
+        copies.add(.all, members, ledBy: StoreID(1), without: broken, levels: levels) {
             (good ?? all).contains($0.store.number)
         }
-        copies.protection.zones = zones(layout)
+        copies.protection.levels = levels
         for store in all { copies.protection.isEncrypted[StoreID(store)] = false }
         change(&copies.protection)
         return Survival(ClusterHealth(copies, system: members.voters, planned: nil))
@@ -75,10 +77,12 @@ struct LayoutTests {
         }
     }
 
-    @Test(arguments: 1...7) func theVerdictIsExactWithAnyStoresBehind(count: Int) {
+    @Test(arguments: 1...7, ["zone", "host"])
+    func theVerdictIsExactWithAnyStoresBehind(count: Int, label: String) {
         for layout in layouts(of: count) {
             for good in subsets(of: count) {
-                let found = survival(layout, good: good).zones
+                let whole = survival(layout, good: good, label: label)
+                let found = label == "zone" ? whole.zones : whole.otherDomains
                 let rests = found.map { zone in good.count { !zone.stores.contains(StoreID($0)) } }
                 let expected: [Bool?] = rests.map { 2 * $0 > count }
                 #expect(found.count == Set(layout).count)
@@ -137,6 +141,25 @@ struct LayoutTests {
             "archive_unencrypted",
         ]
         #expect(exposed.warnings.map(\.code) == codes)
+    }
+
+    @Test(arguments: [
+        ("host", "aab", true), ("host", "aaa", true), ("host", "ab-", true), ("host", "abc", false),
+        ("host", "a", false), ("rack", "aab", true), ("rack", "aaa", false), ("room", "aab", false),
+    ])
+    func eachLabelOfSpreadByIsJudged(label: String, layout: String, warns: Bool) {
+        let codes = survival(layout, label: label).warnings.map(\.code)
+        #expect(codes == (warns ? ["domain_needed"] : []))
+    }
+
+    @Test func aRackLiesWithinItsZone() {
+        let labels = zones("abb").mapValues { ["zone": $0, "rack": "1"] }
+        func names(_ spreadBy: [String]) -> [Set<String>] {
+            FailureLevel.all(of: labels, spreadBy: spreadBy).map { Set($0.names.values) }
+        }
+        #expect(names(["zone", "rack", "host"]) == [["a", "b"], ["a/1", "b/1"]])
+        #expect(names(["rack", "zone"]) == [["a", "b"], ["1"]])
+        #expect(names([]) == [["a", "b"]])
     }
 
     @Test(

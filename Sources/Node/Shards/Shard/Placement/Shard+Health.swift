@@ -23,7 +23,7 @@ extension Shard {
             if !table.regions[slot].preference.hasNoRoom { good.append(raft.id) }
             copies.add(
                 table.regions[slot].descriptor.range, raft.membership, ledBy: raft.id.store,
-                without: question.brokenLinks, zones: question.zones
+                without: question.brokenLinks, levels: question.levels
             ) {
                 good.contains($0) && !question.absent.contains($0.store)
             }
@@ -47,6 +47,12 @@ extension Shard {
         report.roundTrips = roundTrips
         return report
     }
+
+    /// The setting, as the shard of core 0 has last read it.
+    package var spreadBy: [String] { placement.followed.spreadBy }
+
+    /// Whether all stores understand the messages of this release.
+    package var hasFinishedUpgrade: Bool { placement.upgrade.isFinished }
 
     /// The other members of the local regions. Only the shard of core 0 knows them.
     package var neighbours: [StoreID] {
@@ -78,7 +84,12 @@ extension Shard {
         scrape.add(.toleratedFailures, health.toleratedFailures, over: 1)
         scrape.add(.brokenLinks, UInt64(copies.brokenLinks.count))
         scrape.add(.restartProblems, UInt64(copies.restartProblems.count))
-        for zone in Survival(health).zones {
+        let survival = Survival(health)
+        for domain in survival.otherDomains where domain.isMeantToFail {
+            guard let mayFail = domain.mayFail else { continue }
+            scrape.add(.domainMayFail, mayFail ? 1 : 0, [domain.label, domain.name])
+        }
+        for zone in survival.zones {
             if let mayFail = zone.mayFail { scrape.add(.zoneMayFail, mayFail ? 1 : 0, [zone.name]) }
         }
         if let archive = copies.protection.archive { Self.measure(archive, into: &scrape) }

@@ -1,4 +1,5 @@
-/// Follows the settings that every store acts on: the zone of the leaders, and the upgrade.
+/// Follows the settings that every store acts on: the zone of the leaders, `spreadBy`, and the
+/// upgrade.
 ///
 /// An active cluster sends its state to all stores. Before that, each finds it in its own replica
 /// of region 1.
@@ -16,6 +17,7 @@ struct FollowedSettings: Sendable {
     var readAt: LogIndex = 0
     /// What the log has said last.
     var hasSlowLinks = false
+    var spreadBy = PlacementSettings().spreadBy
 }
 
 extension Shard {
@@ -51,13 +53,15 @@ extension Shard {
     mutating func followSettings() {
         guard let cluster = placement.contact.state ?? readClusterIfChanged() else { return }
         state.store.demands.leaderZone = cluster.settings.leaderZone
+        placement.followed.spreadBy = cluster.settings.spreadBy
         follow(cluster.upgrade)
     }
 
     private mutating func readClusterIfChanged() -> ClusterState? {
         guard hasMap, let status = groupStatus, status.applied != placement.followed.readAt,
             state.isSplit || !placement.upgrade.isFinished
-                || settings.placement.labels["zone"] != nil
+                || !settings.placement.labels.isEmpty
+                || state.store.demands.distances.hasLabelledStore
                 || !state.store.demands.distances.zones.isEmpty
         else { return nil }
         placement.followed.readAt = status.applied
