@@ -22,15 +22,14 @@ struct RecoverCommand: ParsableCommand {
         commandName: "recover",
         abstract: "Continue with the remaining stores after a majority is lost.",
         discussion: """
-            Stop the store first. Without --confirm the command only prints its last
-            entry and what may be lost. Run it on every remaining store, and
-            take the one with the greatest last entry.
+            Stop the remaining stores first. Without --confirm the command only prints
+            what may be lost. If one store remains, and placement is not active:
 
               martlet recover --data-dir n1 --lost 2,3
               martlet recover --data-dir n1 --lost 2,3 --confirm CLUSTER_ID
 
-            If the regions are spread over the stores, stop all remaining stores,
-            describe each, and apply the plan of all descriptions to each:
+            Otherwise describe each store, and apply the plan of all descriptions to
+            each. The plan keeps the most recent replica of every region:
 
               martlet recover --data-dir n1 --lost 4,5 --describe > n1.json
               martlet recover --data-dir n1 --plan n1.json n2.json n3.json

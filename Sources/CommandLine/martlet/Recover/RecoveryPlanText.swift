@@ -157,9 +157,9 @@ struct RecoveryPlanText {
         return """
             \(text)
 
-            The stores that are left behind cannot follow. Ask each with this command first,
-            and take the store with the greatest last entry, its term before its index. The
-            others join again, with an empty directory.
+            The stores that are left behind cannot follow, and may have later writes. To keep
+            those, recover all remaining stores with --describe and --plan instead; see --help.
+            Otherwise they join again, with an empty directory.
             """
     }
 
