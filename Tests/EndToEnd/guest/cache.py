@@ -7,7 +7,8 @@ import subprocess
 
 from harness import ROOT, clean_environment, patience, require
 
-CACHE = ROOT / ".build/guest"
+# Paths are inputs of the steps, so checkouts that share the folder by a link need its real path.
+CACHE = (ROOT / ".build/guest").resolve()
 # The slowest step downloads and installs about a hundred packages.
 STEP_SECONDS = patience(1800)
 

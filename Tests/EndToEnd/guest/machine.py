@@ -34,6 +34,8 @@ KERNEL_OPTIONS = """
 """.split() + [f"systemd.mask={unit}" for unit in MASKED]
 # The file is sparse, so unused room costs nothing.
 PAYLOAD_SIZE = "8G"
+# The guest's own address, and the one at which it finds the `host_ports`.
+GUEST_ADDRESS, HOST_ADDRESS = "10.0.2.15", "10.0.2.100"
 
 
 @dataclass
@@ -49,12 +51,13 @@ class Guest:
 
     `payload` maps names below the read-only /payload to files or folders of the host. `disks` are
     raw files, which become /dev/vdc and so on. `ports` are forwarded from the host's loopback; see
-    `url`. `base` is a disk from `prepared`. Without systemd, a guest boots in a few seconds.
+    `url`. `host_ports` are the only ports of that loopback that the guest reaches, and need socat.
+    `base` is a disk from `prepared`. Without systemd, a guest boots in a few seconds.
     """
 
     def __init__(
         self, folder, payload=None, disks=(), ports=(), memory_mib=2048, cores=1, base=None,
-        has_systemd=True,
+        has_systemd=True, host_ports=(),
     ):  # fmt: skip
         self.folder = Path(folder)
         self.folder.mkdir(parents=True, exist_ok=True)
@@ -63,6 +66,7 @@ class Guest:
         self.payload = payload or {}
         self.disks = list(disks)
         self.ports = {port: free_port() for port in ports}
+        self.host_ports = host_ports
         self.memory_mib = memory_mib
         self.cores = cores
         self.base = base or system() / "root.img"
@@ -169,6 +173,9 @@ class Guest:
         self.agent.sendall(f"{mark} {escaped}\n".encode())
         return mark
 
+    def require_running(self):
+        require(self.process.poll() is None, f"QEMU has ended:\n{self.console_tail()}")
+
     def console_tail(self):
         return self.console.read_text(errors="replace")[-3000:]
 
@@ -195,17 +202,22 @@ class Guest:
         # in it. A kernel with several processors does not boot that way.
         return "-accel tcg -cpu Westmere,+rdrand" + (" -icount shift=0" if self.cores == 1 else "")
 
+    def network(self):
+        options = ["user", "model=virtio", "restrict=on"]
+        for inside, outside in self.ports.items():
+            options.append(f"hostfwd=tcp:127.0.0.1:{outside}-:{inside}")
+        # Without a command, QEMU would put all connections of the guest into a single one.
+        for port in self.host_ports:
+            options.append(f"guestfwd=tcp:{HOST_ADDRESS}:{port}-cmd:socat - TCP:127.0.0.1:{port}")
+        return ",".join(options)
+
     def command(self):
-        forwards = "".join(
-            f",hostfwd=tcp:127.0.0.1:{outside}-:{inside}" for inside, outside in self.ports.items()
-        )
         words = f"""
             qemu-system-x86_64 -machine q35,sata=off,smbus=off {self.accelerator()}
             -smp {self.cores} -m {self.memory_mib} -nodefaults -no-reboot -display none
-            -serial stdio -nic user,model=virtio,restrict=on{forwards}
-            -chardev socket,id=agent,path=agent,server=on,wait=off
+            -serial stdio -chardev socket,id=agent,path=agent,server=on,wait=off
             -device virtio-serial -device virtserialport,chardev=agent
-        """.split()
+        """.split() + ["-nic", self.network()]
         drives = ["root.qcow2,format=qcow2", "payload.img,format=raw,readonly=on"]
         # The host's page cache survives the end of QEMU, so the host need not sync.
         for drive in drives + [f"{disk},format=raw" for disk in self.disks]:
@@ -215,7 +227,7 @@ class Guest:
         return [*words, "-kernel", kernel, "-initrd", initrd(), "-append", " ".join(options)]
 
     def connect(self):
-        require(self.process.poll() is None, f"QEMU has ended:\n{self.console_tail()}")
+        self.require_running()
         agent = socket.socket(socket.AF_UNIX)
         try:
             agent.connect(str(self.folder / "agent"))
