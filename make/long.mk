@@ -134,15 +134,16 @@ test-guest: setup-test $(BUILT_PROGRAM) ## as root: systemd, Docker and losses o
 
 KUBERNETES := .build/kubernetes
 
-$(KUBERNETES)/created:
+$(KUBERNETES)/installed:
 	@command -v micromamba >/dev/null || \
 	    { echo "Install micromamba, which fetches conda-forge's Kubernetes." >&2; exit 1; }
 	micromamba create --quiet --yes --prefix '$(abspath $(@D))' --override-channels \
-	    --channel conda-forge etcd kubernetes-server=1.34 kubernetes-client=1.34
+	    --channel conda-forge etcd coredns $(patsubst %,kubernetes-%=1.34,server client node)
 	touch $@
 
-test-kubernetes: setup-test $(KUBERNETES)/created $(BUILT_PROGRAM) ## as root: drains, procedures
-	$(call pytest,.venv,kubernetes,long) -rfEs
+test-kubernetes: setup-test $(KUBERNETES)/installed $(BUILT_PROGRAM) ## as root: with a kubelet
+	@make/packages debootstrap qemu-system-x86 qemu-utils e2fsprogs cpio socat libcurl4
+	$(call pytest,.venv,kubernetes,long) --numprocesses $(GUESTS) -rfEs --durations 10
 
 test-engines: test-python-engines test-postgres-engines ## TPC-H, Django, JDBC and more
 

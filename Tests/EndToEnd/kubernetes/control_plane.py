@@ -1,15 +1,18 @@
 """The real API server, controllers and scheduler of Kubernetes, with their etcd, on loopback."""
 
+import base64
 import contextlib
 import http.client
 import json
 import os
 import secrets
 import ssl
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
 from harness import ROOT, WAIT_SECONDS, Programs, free_port, patience, require, until
+from harness.programs import Running
 
 FOLDER = Path(os.environ.get("MARTLET_TEST_KUBERNETES") or ROOT / ".build/kubernetes/bin")
 #: An object of Kubernetes.
@@ -27,11 +30,30 @@ class ControlPlane(Programs):
 
     def environment(self) -> dict[str, str]:
         """The programs must find no other cluster, and no proxy."""
-        return {"PATH": os.defpath}
+        return {"PATH": os.defpath, "HOME": str(self.folder)}
 
     def launch(self, program: str, **options: object) -> None:
         flags = (f"--{name.replace('_', '-')}={value}" for name, value in options.items())
         self.start(FOLDER / program, *flags)
+
+    def kubectl(self, *words: str) -> Running:
+        return self.start(FOLDER / "kubectl", f"--kubeconfig={self.kubeconfig}", *words)
+
+    def client_settings(self, address: str) -> str:
+        """A kubeconfig for a client that finds the API server at this address."""
+        authority = base64.b64encode((self.folder / "api.crt").read_bytes()).decode()
+        cluster = {
+            "server": f"https://{address}:{self.port}",
+            "tls-server-name": "127.0.0.1",
+            "certificate-authority-data": authority,
+        }
+        settings = {
+            "clusters": [{"name": "own", "cluster": cluster}],
+            "users": [{"name": "own", "user": {"token": self.secret}}],
+            "contexts": [{"name": "own", "context": {"cluster": "own", "user": "own"}}],
+            "current-context": "own",
+        }
+        return json.dumps(settings)
 
     def create(self) -> None:
         key = ["-newkey", "rsa:2048", "-nodes", "-keyout", "api.key", "-out", "api.crt"]
@@ -39,14 +61,7 @@ class ControlPlane(Programs):
         self.run("openssl", "req", "-x509", *key, *names)
         self.trust = ssl.create_default_context(cafile=self.folder / "api.crt")
         (self.folder / "users.csv").write_text(f"{self.secret},test,1,system:masters\n")
-        cluster = {"server": self.url, "certificate-authority": "api.crt"}
-        settings = {
-            "clusters": [{"name": "own", "cluster": cluster}],
-            "users": [{"name": "own", "user": {"token": self.secret}}],
-            "contexts": [{"name": "own", "context": {"cluster": "own", "user": "own"}}],
-            "current-context": "own",
-        }
-        self.kubeconfig.write_text(json.dumps(settings))
+        self.kubeconfig.write_text(self.client_settings("127.0.0.1"))
         etcd = f"http://127.0.0.1:{free_port()}"
         self.launch(
             "etcd",
@@ -71,7 +86,7 @@ class ControlPlane(Programs):
         )
         self.await_object(CORE)
         client = {"kubeconfig": self.kubeconfig, "secure_port": 0, "leader_elect": "false"}
-        # The simulated workers send no heartbeats.
+        # The simulated workers send no heartbeats, and those of an emulated one may be late.
         self.launch("kube-controller-manager", node_monitor_grace_period="10h", **client)
         self.launch("kube-scheduler", **client)
         self.await_object(f"{CORE}/serviceaccounts/default")
@@ -85,6 +100,13 @@ class ControlPlane(Programs):
             return None
 
         until(exists, path, seconds=patience(120), pause=0.2)
+
+    def await_hosts(self, names: Iterable[str], seconds: int = WAIT_SECONDS) -> None:
+        def is_usable(name: str) -> bool:
+            host = self.call("GET", f"/api/v1/nodes/{name}", may_fail=(404,))
+            return bool(host) and not host["spec"].get("taints")
+
+        until(lambda: all(map(is_usable, names)), "hosts without taints", seconds, pause=0.2)
 
     def call(
         self, method: str, path: str, body: Object | None = None, may_fail: tuple[int, ...] = ()
@@ -106,6 +128,3 @@ class ControlPlane(Programs):
 
     def all(self, kind: str) -> list[Object]:
         return self.call("GET", f"{CORE}/{kind}")["items"]
-
-    def find(self, kind: str, name: str) -> Object | None:
-        return self.call("GET", f"{CORE}/{kind}/{name}", may_fail=(404,))

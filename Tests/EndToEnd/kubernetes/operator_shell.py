@@ -1,33 +1,24 @@
-"""The shell of an operator, in a copy of docker/kubernetes, and clients that write meanwhile."""
+"""The shell of an operator, in a copy of docker/kubernetes."""
 
-import contextlib
-import http.client
-import itertools
-import json
 import os
-import random
 import shutil
-import socket
-import ssl
-import threading
-from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 from control_plane import FOLDER
-from harness import ROOT, Programs, guarantee, patience, until
+from guest.machine import GUEST_SECONDS
+from harness import ROOT, Programs, until
 from harness.pages import blocks
-from machines import PORT
-from simulated_workers import Workers
-
-WRITE_SECONDS = 0.05
+from real_worker import RealWorker
+from simulated_workers import SimulatedWorkers
 
 
 class Operator(Programs):
-    def __init__(self, folder: Path, workers: Workers) -> None:
+    def __init__(self, folder: Path, workers: RealWorker | SimulatedWorkers) -> None:
         shutil.copytree(ROOT / "docker/kubernetes", folder)
         super().__init__(folder, "")
-        (folder / "bin/kubectl").symlink_to(Path(__file__).with_name("kubectl.sh"))
+        (folder / "bin/kubectl").symlink_to(FOLDER / "kubectl")
         self.workers, self.plane = workers, workers.plane
 
     def environment(self) -> dict[str, str]:
@@ -35,16 +26,14 @@ class Operator(Programs):
             "PATH": f"{self.folder / 'bin'}:{os.defpath}",
             "HOME": str(self.folder),
             "KUBECONFIG": str(self.plane.kubeconfig),
-            "REAL_KUBECTL": str(FOLDER / "kubectl"),
-            "PODS": str(self.workers.folder / "pods"),
         }
 
-    def until(self, condition: Callable[[], object], what: str) -> None:
+    def until(self, condition: Callable[[], object], what: str) -> Any:
         def holds() -> object:
             self.workers.require_running()
             return condition()
 
-        until(holds, what, seconds=patience(300), pause=0.2)
+        return until(holds, what, GUEST_SECONDS, pause=0.2)
 
     def shell(self, script: str) -> str:
         """Runs a script up to its first failure, and returns its output."""
@@ -77,68 +66,3 @@ class Operator(Programs):
             for pod in self.plane.all("pods")
             if pod["status"]["phase"] == "Running" and "deletionTimestamp" not in pod["metadata"]
         }
-
-
-class Writes:
-    """A client of the Service. It verifies the certificate if the operator has made one."""
-
-    def __init__(self, operator: Operator) -> None:
-        self.operator = operator
-        self.numbers = itertools.count()
-        self.acknowledged: list[str] = []
-        self.failures: list[str] = []
-
-    def send(self, method: str, path: str, body: str | None = None) -> bytes:
-        if not (serving := self.operator.workers.serving):
-            raise ConnectionRefusedError("no pod is ready")
-        folder = self.operator.folder
-        fields = {"Authorization": f"Bearer {(folder / 'admin.token').read_text().strip()}"}
-        connection = http.client.HTTPConnection("martlet", PORT)
-        with contextlib.closing(connection):
-            connection.sock = socket.create_connection((random.choice(serving), PORT), patience(30))
-            if (folder / "ca.crt").exists():
-                trust = ssl.create_default_context(cafile=folder / "ca.crt")
-                connection.sock = trust.wrap_socket(connection.sock, server_hostname="martlet")
-            connection.request(method, path, body, fields)
-            response = connection.getresponse()
-            if response.status >= 300:
-                raise http.client.HTTPException(response.read())
-            return response.read()
-
-    def write(self, end: threading.Event) -> None:
-        while not end.wait(WRITE_SECONDS):
-            key = f"load/{next(self.numbers)}"
-            try:
-                self.send("PUT", f"/v1/kv/{key}", key)
-                self.acknowledged.append(key)
-            except (OSError, http.client.HTTPException) as error:
-                self.failures.append(repr(error))
-
-    def advance(self) -> None:
-        goal = len(self.acknowledged) + 20
-        self.operator.until(lambda: len(self.acknowledged) >= goal, "further writes")
-
-    @contextlib.contextmanager
-    def running(self) -> Iterator[None]:
-        """Writes before, during and after its body, and then checks all acknowledged writes."""
-        end = threading.Event()
-        self.failures.clear()
-        with ThreadPoolExecutor(1) as thread:
-            client = thread.submit(self.write, end)
-            try:
-                self.advance()
-                yield
-                self.advance()
-            finally:
-                end.set()
-            client.result()
-        self.check()
-
-    def check(self) -> None:
-        path = "/v1/scan?prefix=load/"
-        pages = [json.loads(self.send("GET", path))]
-        while cursor := pages[-1].get("next_cursor"):
-            pages.append(json.loads(self.send("GET", f"{path}&cursor={cursor}")))
-        values = {row["key"]: row["value"] for page in pages for row in page["entries"]}
-        lost = [key for key in self.acknowledged if values.get(key) != key]
-        guarantee(not lost, f"{len(lost)} of {len(self.acknowledged)} writes are lost: {lost[:9]}")

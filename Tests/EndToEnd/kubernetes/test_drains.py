@@ -1,16 +1,27 @@
 """The real scheduler places the pods, and `kubectl drain` evicts them. No node runs."""
 
+import contextlib
 from collections import Counter
+from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
+from control_plane import CORE, ControlPlane
 from operator_shell import Operator
+from simulated_workers import SimulatedWorkers
 
 pytestmark = pytest.mark.long
 EVICT = "--delete-emptydir-data"
 
 
+@pytest.fixture
+def operator(plane: ControlPlane, tmp_path: Path) -> Iterator[Operator]:
+    workers = SimulatedWorkers(plane)
+    with workers.running(), contextlib.closing(Operator(tmp_path / "shell", workers)) as shell:
+        yield shell
+
+
 def start(operator: Operator, hosts: str, pods: int = 3) -> None:
-    operator.workers.runs_pods = False
     operator.workers.add_hosts(hosts)
     operator.shell(f"sed -i 's/count: .*/count: {pods}/' kustomization.yaml; kubectl apply -k .")
 
@@ -54,6 +65,23 @@ def test_a_second_drain_waits_until_the_first_pod_has_a_new_host(operator: Opera
     assert second.wait() == 0
     assert spread(operator, 3) == [1, 1, 1]
     assert sorted(operator.places().values()) == ["c", "d", "e"]
+
+
+def test_the_pod_of_a_lost_host_gets_a_new_host_and_a_new_volume(operator: Operator) -> None:
+    def volume() -> str:
+        claim = operator.plane.call("GET", f"{CORE}/persistentvolumeclaims/data-martlet-2")
+        return claim["spec"]["volumeName"]
+
+    start(operator, "abc")
+    assert spread(operator, 3) == [1, 1, 1]
+    places, lost_volume = operator.places(), volume()
+    operator.workers.failed.add(places["martlet-2"])
+    operator.workers.add_hosts("d")
+    operator.shell(f"kubectl delete node {places['martlet-2']}")
+    is_ready = "kubectl wait --for=condition=ready pod martlet-2"
+    operator.follow("a-lost-volume", 0, ("kubectl exec martlet-2 -- martlet healthcheck", is_ready))
+    assert operator.places() == places | {"martlet-2": "d"}
+    assert volume() != lost_volume
 
 
 def test_pods_share_hosts_on_request(operator: Operator) -> None:

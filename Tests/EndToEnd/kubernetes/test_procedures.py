@@ -1,14 +1,20 @@
-"""The commands of docs/setup/kubernetes.md, word for word, while a client writes."""
+"""The commands of docs/setup/kubernetes.md on a real kubelet, while a client writes."""
 
 import contextlib
 import json
 import re
-from datetime import datetime, timedelta, timezone
+from collections.abc import Iterator
+from datetime import datetime, timedelta
+from pathlib import Path
 
 import pytest
-from machines import SUBNET
-from operator_shell import Operator, Writes
+from control_plane import ControlPlane
+from guest.machine import HOST_ADDRESS
+from operator_shell import Operator
+from real_worker import RealWorker
 from s3_servers import REGION, ScriptedS3
+from service_writes import Writes
+from worker_disk import upgraded_image, worker_disk
 
 pytestmark = pytest.mark.long
 PODS = ["martlet-0", "martlet-1", "martlet-2"]
@@ -17,10 +23,28 @@ with_and_without_secrets = pytest.mark.parametrize(
 )
 
 
-def first_start(operator: Operator, *options: str, hosts: str = "abc") -> Writes:
-    operator.workers.add_hosts(hosts)
-    for section in *options, "the-first-start":
+@pytest.fixture(scope="session")
+def disk() -> Path:
+    return worker_disk()
+
+
+@pytest.fixture
+def operator(disk: Path, plane: ControlPlane, tmp_path: Path) -> Iterator[Operator]:
+    """Its manifests fit on one small host."""
+    worker = RealWorker(tmp_path / "worker", plane, disk)
+    with worker.running(), contextlib.closing(Operator(tmp_path / "shell", worker)) as shell:
+        shell.shell("""
+            sed -i '/- shared-hosts$/s/^#//' kustomization.yaml
+            sed -i 's/requests: {cpu.*/requests: {cpu: 100m, memory: 256Mi}/' *.yaml
+        """)
+        yield shell
+
+
+def first_start(operator: Operator, *options: str) -> Writes:
+    for section in options:
         operator.follow(section)
+    operator.workers.set_clock()
+    operator.follow("the-first-start")
     assert sorted(operator.stores()) == PODS
     return Writes(operator)
 
@@ -38,7 +62,7 @@ def test_the_first_start_and_an_upgrade(operator: Operator) -> None:
     with writes.running():
         operator.follow("upgrades-and-restarts")
     images = {pod["spec"]["containers"][0]["image"] for pod in operator.plane.all("pods")}
-    assert images == {"martlet:0.7.0"}
+    assert images == {upgraded_image()}
     assert writes.failures == operator.workers.warnings() == []
 
 
@@ -46,6 +70,7 @@ def test_a_running_cluster_gets_tls(operator: Operator) -> None:
     writes = first_start(operator)
     with writes.running():
         operator.follow("tls")
+        operator.workers.set_clock()
         operator.follow("tls", 1)
     assert operator.martlet("stores --check").count("https://") == 3
     operator.martlet("status --url https://martlet-1.martlet-peers.default.svc:7171")
@@ -63,7 +88,7 @@ def test_a_running_cluster_is_encrypted(operator: Operator) -> None:
 
 
 def test_growing_and_shrinking(operator: Operator) -> None:
-    writes = first_start(operator, "tls", hosts="abcde")
+    writes = first_start(operator, "tls")
     with writes.running():
         operator.follow("growing-and-shrinking")
         assert len(operator.stores()) == 5
@@ -80,10 +105,8 @@ def test_a_lost_volume(operator: Operator) -> None:
         operator.follow("a-lost-volume")
         assert operator.stores() == before | {"martlet-2": "4"}
 
-        host = operator.places()["martlet-2"]
-        operator.workers.failed.add(host)
-        operator.workers.add_hosts("d")
-        operator.shell(f"kubectl delete node {host}")
+        operator.workers.break_volume("martlet-2")
+        operator.until(lambda: "martlet-2" in str(operator.workers.crashes()), "the node's end")
         operator.follow("a-lost-volume")
         assert operator.stores() == before | {"martlet-2": "5"}
 
@@ -95,12 +118,10 @@ def test_a_recovery(operator: Operator, options: list[str]) -> None:
     operator.martlet("transfer-leader 1")
     with writes.running():
         pass
-    lost = [operator.places()[pod] for pod in PODS[1:]]
-    operator.workers.failed.update(lost)
-    operator.workers.add_hosts("de")
+    for pod in PODS[1:]:
+        operator.workers.break_volume(pod)
     preview = operator.follow("recovery")
     (cluster,) = re.findall(r"--confirm (\S+)", preview + operator.started[-1].messages)
-    operator.shell(f"kubectl delete node {' '.join(lost)}")
     operator.follow("recovery", 1, ("CLUSTER_ID", cluster))
     assert sorted(operator.stores()) == PODS
     with writes.running():
@@ -108,8 +129,12 @@ def test_a_recovery(operator: Operator, options: list[str]) -> None:
 
 
 class ReachableS3(ScriptedS3):
+    def __init__(self, operator: Operator) -> None:
+        self.port = operator.workers.s3_port
+        super().__init__(operator)
+
     def server_bind(self) -> None:
-        self.server_address = (f"{SUBNET}.1", 0)
+        self.server_address = ("127.0.0.1", self.port)
         super().server_bind()
 
 
@@ -122,7 +147,7 @@ def test_the_archive_and_its_restore(operator: Operator, options: list[str]) -> 
             text = file.read_text().replace("eu-central-1", REGION)
             insecure = '\n            - {name: MARTLET_S3_INSECURE, value: "true"}'
             text = text.replace("env:", "env:" + insecure)
-            endpoint = f"http://{SUBNET}.1:{s3.server_port}"
+            endpoint = f"http://{HOST_ADDRESS}:{s3.port}"
             file.write_text(text.replace("https://s3.example.org", endpoint))
         with writes.running():
             operator.follow("archive-and-restore")
@@ -138,11 +163,11 @@ def test_the_archive_and_its_restore(operator: Operator, options: list[str]) -> 
 
 def await_archive(operator: Operator) -> None:
     """Waits until the archive has all writes that were acknowledged before the call."""
-    # The time of the cluster may be a little ahead of the machine's.
-    goal = datetime.now(timezone.utc) + timedelta(seconds=1)
+    # The time of the cluster may be a little ahead of the host's.
+    goal = operator.workers.now() + timedelta(seconds=1)
 
     def has_reached_goal() -> bool:
-        survival = json.loads(Writes(operator).send("GET", "/v1/stores"))["survival"]
+        survival = Writes(operator).read("/v1/stores")["survival"]
         moment = survival.get("archive", {}).get("restorable_at")
         return bool(moment) and datetime.fromisoformat(moment) > goal
 
