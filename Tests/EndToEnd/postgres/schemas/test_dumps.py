@@ -129,12 +129,19 @@ def test_dump_has_the_rows_or_fails(schema):
     assert "\nremote\n" in run("pg_dump", "--include-foreign-data=*", schema).stdout
 
 
-def test_dump_of_an_outdated_server_fails(sql, other, schema):
-    other.run("CREATE TABLE t AS SELECT 'remote' v")
-    assert "martlet.refresh()" in failure(DUMP_SQL, schema)
-    sql.run(REFRESH)
-    assert "\nremote\n" in run(DUMP_SQL, schema).stdout
-    trigger = "BEFORE UPDATE ON t EXECUTE FUNCTION suppress_redundant_updates_trigger()"
-    other.run(f"CREATE TRIGGER g {trigger}")
-    sql.run(REFRESH)
-    assert 'lacks trigger "g"' in failure(DUMP_SQL, schema)
+def test_dump_of_an_outdated_server_fails(other, schema):
+    # pg_dump 18 reads every sequence of its database, also those of other tests' ended clusters.
+    with Session() as sql:
+        sql.run(f"CREATE DATABASE {schema}")
+    dump = DUMP_SQL, schema, f"--dbname={schema}"
+    with Session(database=schema) as sql:
+        sql.run("CREATE EXTENSION martlet")
+        sql.attach(schema, os.environ["MARTLET_URL"])
+        other.run("CREATE TABLE t AS SELECT 'remote' v")
+        assert "martlet.refresh()" in failure(*dump)
+        sql.run(REFRESH)
+        assert "\nremote\n" in run(*dump).stdout
+        trigger = "BEFORE UPDATE ON t EXECUTE FUNCTION suppress_redundant_updates_trigger()"
+        other.run(f"CREATE TRIGGER g {trigger}")
+        sql.run(REFRESH)
+        assert 'lacks trigger "g"' in failure(*dump)

@@ -5,8 +5,9 @@ SELECT id FROM parts WHERE stock < 0 ORDER BY 1;
 SELECT label FROM parts WHERE name LIKE 'part 1%' ORDER BY 1;
 SELECT id FROM parts WHERE tags = '{t1}' AND lead_time > '30 hours' OR facts = '{"n":2}' ORDER BY 1;
 SELECT part, count(*) FROM moves GROUP BY 1 ORDER BY 1;
+-- PostgreSQL 18 also lists NOT NULL, under names that the server of the backup did not have.
 SELECT conname, contype, convalidated FROM pg_constraint
-    WHERE connamespace = current_schema()::regnamespace ORDER BY 1;
+    WHERE connamespace = current_schema()::regnamespace AND contype <> 'n' ORDER BY 1;
 SELECT indexname FROM pg_indexes WHERE schemaname = current_schema() ORDER BY 1;
 SELECT sequencename, increment_by FROM pg_sequences WHERE schemaname = current_schema() ORDER BY 1;
 

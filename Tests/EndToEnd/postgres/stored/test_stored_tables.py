@@ -17,7 +17,7 @@ FOLDER = Path(__file__).parent
 # The newest format of a description that each version of the extension has stored.
 FORMATS = {"1.0": 1, "1.1": 2, "1.2": 3, "1.3": 4, "1.4": 4, "1.5": 5, "1.5-numbers": 4}
 # The violations of constraints, an unknown value of an enum, and the drop of a parent.
-REFUSALS = {"23502", "23503", "23505", "23514", "22P02", "2BP01"}
+REFUSALS = {"23001", "23502", "23503", "23505", "23514", "22P02", "2BP01"}
 TABLES = """SELECT table_name FROM information_schema.tables
     WHERE table_schema = 'plain' ORDER BY 1"""
 
