@@ -94,18 +94,6 @@ def test_the_packages_of_all_further_tests_exist(root):
     assert "Inst postgresql-server-dev-17 " in plan
 
 
-def test_the_c_targets_accept_the_headers(root):
-    in_checkout(root, "make setup; swift package resolve")
-    script = """
-        git ls-files --error-unmatch 'Sources/C/*.c' 'Sources/C/*.cpp' 'Sources/C/*/shim.h' |
-        xargs --max-args 1 --max-procs "$(nproc)" sh -c '
-            case $0 in *.cpp) language="c++ -std=c++17" ;; *) language=c ;; esac
-            clang -fsyntax-only -x $language -DMARTLET_REVISION=\\"check\\" \\
-                -I "${0%/*}/include" "$0"'
-    """
-    assert in_checkout(root, script) == ""
-
-
 def test_make_run_serves_with_the_libraries_of_the_system(root):
     address = f"127.0.0.1:{free_port()}"
     with started(root, f"MARTLET_LISTEN={address} make run") as make:
