@@ -35,7 +35,7 @@ bench: $(BUILT_PROGRAM) $(BENCH_TOOLS) ## measure all figures of the manual, or 
 
 bench-fill: $(BUILT_PROGRAM) setup-mongodb ## write the rows of PARTS=ycsb in advance
 	@make/packages python3 g++
-	$(SCRIPT)/bench/ycsb.py fill
+	PYTHONPATH=$(SUITES):$(SUITES)/bench python3 -B $(SUITES)/bench/mongodb/ycsb.py fill
 
 bench-docs: ## write the results of make bench into the manual
 	$(SCRIPT)/bench/publish.py

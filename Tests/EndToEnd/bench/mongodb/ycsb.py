@@ -38,7 +38,7 @@ MIXES = {"A": {"update": 50}, "B": {"update": 5}, "C": {}, "E": {"scan": 95, "in
 IDLE_SHARE = 0.1
 FOLDER = Path(bench.FOLDER, "ycsb")
 GENERATOR = FOLDER / "ycsb_load"
-SOURCES = Path(__file__).parent / "generators"
+SOURCES = Path(__file__).parents[1] / "generators"
 
 
 def generate(server: Database, mode: str, rows: int = ROWS, **options: int) -> dict[str, float]:
