@@ -28,6 +28,18 @@ spec:
   ports:
     - {name: http, port: 7171, targetPort: http}
 ---
+# This name has the addresses of the pods that are ready and not terminating. The hook needs it.
+apiVersion: v1
+kind: Service
+metadata:
+  name: martlet-ready
+  labels: {app.kubernetes.io/name: martlet}
+spec:
+  clusterIP: None
+  selector: {app.kubernetes.io/name: martlet}
+  ports:
+    - {name: http, port: 7171, targetPort: http}
+---
 # Any two pods may have two of the three copies of a region.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -138,7 +150,7 @@ spec:
               # The value of a label has at most 63 bytes.
               host=$(printf %.63s "$HOST")
               set -- serve "--label=host=$host" ${ZONE:+"--label=zone=$ZONE"} "--allow-host=$POD"
-              for name in martlet martlet-peers "$POD.martlet-peers"; do
+              for name in martlet martlet-peers martlet-ready "$POD.martlet-peers"; do
                 for domain in "" ".$NAMESPACE" ".$NAMESPACE.svc" ".$NAMESPACE.svc.$DOMAIN"; do
                   set -- "$@" "--allow-host=$name$domain"
                 done
@@ -201,8 +213,9 @@ spec:
             httpGet: {path: "/readyz?serving=true", port: http}
             periodSeconds: 2
             timeoutSeconds: 2
-          # The pod stays while a region needs it. The service then gets a moment to stop sending
-          # new connections. If the check fails, the event FailedPreStopHook records that.
+          # The pod stays while a region needs it, unless no other pod would go on serving, as when
+          # all are deleted. The service then gets a moment to stop sending new connections. If the
+          # check fails, the event FailedPreStopHook records that.
           lifecycle:
             preStop:
               exec:
@@ -211,7 +224,20 @@ spec:
                   - -c
                   - |
                     case ",${HELD_PODS-}," in *",$POD,"*) exit 0 ;; esac
-                    martlet stores --safe-to-stop self --wait --timeout 10m
+                    exists() { getent hosts "$1.svc.$DOMAIN." >/dev/null; }
+                    martlet stores --safe-to-stop self --wait --timeout 10m &
+                    check=$! misses=0
+                    while sleep 1 && kill -0 "$check" 2>/dev/null; do
+                      # The second name tells a missing record from an outage of DNS.
+                      if exists "martlet-ready.$NAMESPACE" || ! exists kubernetes.default; then
+                        misses=0
+                      elif [ $((misses += 1)) = 3 ]; then
+                        kill "$check"
+                        echo "No other pod serves clients, so this one does not wait."
+                        exit 0
+                      fi
+                    done
+                    wait "$check"
                     status=$?
                     [ "$status" != 77 ] || echo "This pod stops unchecked. For the next one:" \
                       "put the secret of an admin into the Secret martlet-join" >&2

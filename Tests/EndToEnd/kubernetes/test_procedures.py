@@ -66,6 +66,26 @@ def test_the_first_start_and_an_upgrade(operator: Operator) -> None:
     assert writes.failures == operator.workers.warnings() == []
 
 
+def test_a_needed_pod_waits_until_the_whole_cluster_is_deleted(operator: Operator) -> None:
+    writes = first_start(operator)
+    with writes.running():
+        operator.shell("""
+            kubectl create configmap martlet-hold --from-literal=pods=martlet-2
+            kubectl delete pod martlet-2
+            kubectl delete pod martlet-1 --wait=false
+        """)
+        # The hook would have ended the pod after a few of these rounds.
+        for _ in range(8):
+            writes.advance()
+        operator.martlet("healthcheck", "martlet-1")
+    operator.shell("kubectl delete configmap martlet-hold; kubectl delete -k .")
+    operator.until(lambda: operator.plane.all("pods") == [], "the end of all pods")
+    # A hook that waits until its timeout fails.
+    assert operator.workers.warnings() == []
+    operator.shell("kubectl apply -k .; kubectl rollout status statefulset martlet")
+    writes.check()
+
+
 def test_a_running_cluster_gets_tls(operator: Operator) -> None:
     writes = first_start(operator)
     with writes.running():
@@ -73,6 +93,7 @@ def test_a_running_cluster_gets_tls(operator: Operator) -> None:
         operator.workers.set_clock()
         operator.follow("tls", 1)
     assert operator.martlet("stores --check").count("https://") == 3
+    assert operator.workers.warnings() == []
     operator.martlet("status --url https://martlet-1.martlet-peers.default.svc:7171")
 
 

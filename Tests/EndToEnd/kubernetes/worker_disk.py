@@ -11,7 +11,7 @@ from harness.pages import first_block
 
 POD_SUBNET, POD_GATEWAY = "10.88.0.0/24", "10.88.0.1"
 #: The commands of the manifests and of the manual, apart from `martlet`.
-TOOLS = "sh sleep touch sync rm true"
+TOOLS = "sh sleep touch sync rm true getent"
 
 
 def upgraded_image() -> str:

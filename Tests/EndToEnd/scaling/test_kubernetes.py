@@ -54,6 +54,33 @@ def test_commands_in_a_pod_can_write_temporary_files():
     assert {"name": name, "emptyDir": {}} in STATEFUL_SET["spec"]["template"]["spec"]["volumes"]
 
 
+def write_program(file, script):
+    file.write_text(f"#!/bin/sh\n{script}\n")
+    file.chmod(0o755)
+
+
+@pytest.mark.parametrize(
+    ("names", "waits"),
+    [("martlet-ready.shop kubernetes.default", True), ("", True), ("kubernetes.default", False)],
+    ids=["others-serve", "no-dns", "no-other-serves"],
+)
+def test_the_hook_waits_unless_no_other_pod_serves(names, waits, tmp_path):
+    # The check refuses the stop after five rounds of the hook, in which it asks for this name.
+    asked = tmp_path / "asked"
+    asked.touch()
+    check = f'until [ $(grep -c ^martlet-ready "{asked}") -ge 5 ]; do sleep .1; done'
+    write_program(tmp_path / "martlet", f"{check}; exit 1")
+    write_program(
+        tmp_path / "getent",
+        f'echo $2 >>"{asked}"; for name in {names}; do [ $2 != $name.svc.local. ] || exit 0; done\n'
+        "exit 2",
+    )
+    variables = {"PATH": f"{tmp_path}:{os.defpath}", "POD": "a", "NAMESPACE": "shop"}
+    hook = CONTAINER["lifecycle"]["preStop"]["exec"]["command"]
+    done = subprocess.run(hook, env=variables | {"DOMAIN": "local"}, timeout=WAIT_SECONDS)
+    assert done.returncode == (1 if waits else 0)
+
+
 class Pod(Node):
     """Runs the command of the container. Only addresses and paths differ from the manifest."""
 
@@ -137,8 +164,7 @@ def test_a_pod_with_a_key_converts_its_store_once(pod, tmp_path):
     pod.stop()
     # The first conversion seems to fail after it has written DATA_KEYS.
     (program := tmp_path / "bin/martlet").unlink()
-    program.write_text(f'#!/bin/sh\n"{PROGRAM}" "$@" >/dev/null; exit 74\n')
-    program.chmod(0o755)
+    write_program(program, f'"{PROGRAM}" "$@" >/dev/null; exit 74')
     pod.launch()
     assert pod.process.wait(WAIT_SECONDS) == 74
     program.unlink()
@@ -156,8 +182,9 @@ def test_a_pod_creates_a_cluster_only_on_request(cluster, tmp_path):
     calls = tmp_path / "calls"
     script = tmp_path / "bin/martlet"
     script.parent.mkdir()
-    script.write_text(f'#!/bin/sh\necho "$POD $1" >>"{calls}"\nexec "{PROGRAM}" "$@"\n')
-    script.chmod(0o755)
+    write_program(script, f'echo "$POD $1" >>"{calls}"\nexec "{PROGRAM}" "$@"')
+    # The hook must not ask the DNS of this machine.
+    write_program(tmp_path / "bin/getent", "exit 0")
     first, second, third = cluster.nodes = [Pod(tmp_path, number) for number in range(3)]
     second.service = third.service = first
     # On loopback, the first pod creates a cluster without tokens.
