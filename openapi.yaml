@@ -4714,7 +4714,7 @@ components:
       example: { value: '43', etag: 17e62166fc8586dfa4d1bc0e1742c08b }
     Limits:
       type: object
-      description: docs/reference/limits.md explains each of them.
+      description: The limits of this node. The example has those of a node with at least 4 GiB of memory.
       required:
         - key_bytes
         - value_bytes
@@ -4734,134 +4734,129 @@ components:
         - request_timeout_seconds_default
         - json_depth
       properties:
-        key_bytes: { type: integer, format: int64 }
-        value_bytes: { type: integer, format: int64 }
-        body_bytes: { type: integer, format: int64 }
-        url_bytes: { type: integer, format: int64 }
-        header_bytes: { type: integer, format: int64 }
-        header_fields: { type: integer, format: int64 }
-        batch_operations: { type: integer, format: int64 }
-        batch_answer_bytes: { type: integer, format: int64 }
-        range_delete_keys: { type: integer, format: int64 }
-        range_delete_key_bytes: { type: integer, format: int64 }
-        page_entries: { type: integer, format: int64 }
-        page_entries_default: { type: integer, format: int64 }
-        page_bytes: { type: integer, format: int64 }
-        ttl_seconds: { type: integer, format: int64 }
-        request_timeout_seconds: { type: integer, format: int64 }
-        request_timeout_seconds_default: { type: integer, format: int64 }
-        json_depth: { type: integer, format: int64 }
-        json_values: { type: integer, format: int64, description: 'The members and elements of a request body, outside of `value_json`.' }
-        idle_timeout_seconds:
-          type: integer
-          format: int64
-          description: |
-            The node closes a connection after this time without a request. Proxies and connection
-            pools need a shorter limit, so that they do not send a request on a closing connection.
-        undo_keys: { type: integer, format: int64, description: 'The keys that one transaction of an undo restores.' }
-        undo_bytes: { type: integer, format: int64, description: 'The size of restored keys and values from which on an undo returns `next`.' }
-        undo_versions: { type: integer, format: int64, description: 'The versions that one transaction of an undo compares.' }
-        undo_changes_listed: { type: integer, format: int64, description: 'The changes that the dry run of an undo lists.' }
-        condition_limit: { type: integer, format: int64, description: 'The highest `limit` of a write by a condition.' }
-        condition_rows: { type: integer, format: int64, description: 'The rows that the conditions of a transaction examine in one region.' }
-        condition_records: { type: integer, format: int64, description: 'The keys, expiries and index entries that such a transaction writes in one region.' }
-        conditions_per_transaction: { type: integer, format: int64, description: 'The comparisons of ranges and writes by a condition in one transaction.' }
-        history_seconds_min: { type: integer, format: int64 }
-        history_seconds_max: { type: integer, format: int64 }
-        watches: { type: integer, format: int64, description: 'The watches and waiting requests for changes of a node.' }
-        changes_wait_seconds: { type: integer, format: int64 }
-        open_txn_seconds: { type: integer, format: int64, description: The longest life of an open transaction. }
-        open_txn_keys: { type: integer, format: int64, description: The keys that it writes. It reads as many keys and ranges. }
-        open_txn_bytes: { type: integer, format: int64, description: The keys and values that it writes. }
-        open_txn_locks: { type: integer, format: int64, description: The keys that it locks. }
-        open_txn_reserved_ranges: { type: integer, format: int64, description: The ranges that it reserves. }
-        region_reserved_ranges: { type: integer, format: int64, description: The reserved ranges of all transactions in one region. }
-        open_txn_bytes_per_node: { type: integer, format: int64, description: The memory of all open transactions of a node. A token gets half. }
-        lock_wait_seconds: { type: integer, format: int64, description: The largest `wait_seconds` of a step. }
-        idempotency_key_bytes: { type: integer, format: int64 }
-        idempotency_answer_bytes: { type: integer, format: int64, description: 'The results of a request with an Idempotency-Key.' }
-        idempotency_seconds: { type: integer, format: int64, description: 'How long the outcome of such a request is kept.' }
-        regions: { type: integer, format: int64, description: 'The regions of a store.' }
-        stores: { type: integer, format: int64, description: 'The stores of a cluster with `placement_active`.' }
-        replica_count: { type: integer, format: int64, description: 'The copies of a region.' }
-        labels: { type: integer, format: int64, description: 'The labels of a store, and the names in `spread_by`.' }
-        label_bytes: { type: integer, format: int64, description: 'The name of a label, and its value.' }
-        replace_after_seconds_min: { type: integer, format: int64 }
-        replace_after_seconds_max: { type: integer, format: int64 }
-        move_bytes_per_second_min: { type: integer, format: int64 }
-        move_bytes_per_second_max: { type: integer, format: int64 }
-        connections: { type: integer, format: int64 }
-        streams_per_connection: { type: integer, format: int64 }
-        unsent_response_bytes: { type: integer, format: int64 }
-        stall_bytes: { type: integer, format: int64 }
-        stall_seconds: { type: integer, format: int64 }
-        header_timeout_seconds: { type: integer, format: int64 }
-        txn_region_borders: { type: integer, format: int64 }
-        wide_txns_per_region: { type: integer, format: int64 }
-        staleness_seconds: { type: integer, format: int64 }
-        forwarded_bytes: { type: integer, format: int64 }
-        streams_per_core: { type: integer, format: int64 }
-        grouping_queries_per_core: { type: integer, format: int64 }
-        waiting_query_bytes_per_core: { type: integer, format: int64 }
-        query_columns: { type: integer, format: int64 }
-        column_name_bytes: { type: integer, format: int64 }
-        column_path_parts: { type: integer, format: int64 }
-        row_depth: { type: integer, format: int64 }
-        value_json_depth: { type: integer, format: int64 }
-        patch_steps: { type: integer, format: int64 }
-        patch_work_bytes: { type: integer, format: int64 }
-        open_txn_patch_work_bytes: { type: integer, format: int64 }
-        patched_bytes: { type: integer, format: int64 }
-        columns_listed: { type: integer, format: int64 }
-        query_conditions: { type: integer, format: int64 }
-        query_constants: { type: integer, format: int64 }
-        query_constant_bytes: { type: integer, format: int64 }
-        query_groups: { type: integer, format: int64 }
-        query_group_bytes: { type: integer, format: int64 }
-        query_ranked_groups: { type: integer, format: int64 }
-        query_group_shares: { type: integer, format: int64 }
-        query_group_columns: { type: integer, format: int64 }
-        query_aggregates: { type: integer, format: int64 }
-        query_sorted_rows: { type: integer, format: int64 }
-        query_sort_columns: { type: integer, format: int64 }
-        query_sorted_cursor_bytes: { type: integer, format: int64 }
-        ranges_listed: { type: integer, format: int64 }
-        watch_ranges: { type: integer, format: int64 }
-        watch_event_bytes: { type: integer, format: int64 }
-        merge_bytes: { type: integer, format: int64 }
-        tokens: { type: integer, format: int64 }
-        token_table_bytes: { type: integer, format: int64 }
-        token_name_bytes: { type: integer, format: int64 }
-        token_rights: { type: integer, format: int64 }
-        token_prefix_bytes: { type: integer, format: int64 }
-        token_claims: { type: integer, format: int64 }
-        token_jwt_text_bytes: { type: integer, format: int64 }
-        jwks_bytes: { type: integer, format: int64 }
-        ca_pem_bytes: { type: integer, format: int64 }
-        jwt_bytes: { type: integer, format: int64 }
-        jwt_rights: { type: integer, format: int64 }
-        subject_bytes: { type: integer, format: int64 }
-        subject_streams_default: { type: integer, format: int64 }
-        subject_open_txns: { type: integer, format: int64 }
-        subject_open_txn_bytes: { type: integer, format: int64 }
-        subject_history_seconds: { type: integer, format: int64 }
-        subjects_per_core: { type: integer, format: int64 }
-        waiting_jwts_per_core: { type: integer, format: int64 }
-        restores: { type: integer, format: int64 }
-        records_listed: { type: integer, format: int64 }
-        conflicts_listed: { type: integer, format: int64 }
-        size_ranges: { type: integer, format: int64 }
-        quotas: { type: integer, format: int64 }
-        quota_prefix_bytes: { type: integer, format: int64 }
-        indexes: { type: integer, format: int64 }
-        indexes_per_key: { type: integer, format: int64 }
-        index_columns: { type: integer, format: int64 }
-        index_prefix_bytes: { type: integer, format: int64 }
-        index_definition_bytes: { type: integer, format: int64 }
-        index_cell_bytes: { type: integer, format: int64 }
-        index_list_elements: { type: integer, format: int64 }
-        index_row_bytes: { type: integer, format: int64 }
-        index_entry_bytes: { type: integer, format: int64 }
+        key_bytes: { type: integer, format: int64, x-topic: Keys and values, description: 'A key, which cannot be empty.' }
+        value_bytes: { type: integer, format: int64, x-topic: Keys and values, description: 'A value, which may be empty.' }
+        body_bytes: { type: integer, format: int64, x-topic: Requests, description: 'The body of a request, except that of a restore.' }
+        url_bytes: { type: integer, format: int64, x-topic: Requests, description: A URL. }
+        header_bytes: { type: integer, format: int64, x-topic: Requests, description: All header fields of a request. }
+        header_fields: { type: integer, format: int64, x-topic: Requests, description: The number of header fields. }
+        batch_operations: { type: integer, format: int64, x-topic: Writes, description: 'The operations of a batch, or of each list in a transaction.' }
+        batch_answer_bytes: { type: integer, format: int64, x-topic: Writes, description: The results of a batch or a transaction. A batch of versioned keys may return up to 16 further values. }
+        range_delete_keys: { type: integer, format: int64, x-topic: Writes, description: The keys that the range deletes of a transaction remove in one region. }
+        range_delete_key_bytes: { type: integer, format: int64, x-topic: Writes, description: The size of the keys that the range deletes of a transaction remove in one region. }
+        page_entries: { type: integer, format: int64, x-topic: Reads and watches, description: The `limit` of a scan. }
+        page_entries_default: { type: integer, format: int64, x-topic: Reads and watches, description: The entries in a page of a scan without `limit`. }
+        page_bytes: { type: integer, format: int64, x-topic: Reads and watches, description: A page of a scan. }
+        ttl_seconds: { type: integer, format: int64, x-topic: Keys and values, description: The time until an expiry. }
+        request_timeout_seconds: { type: integer, format: int64, x-topic: Requests, description: The highest `Request-Timeout`. }
+        request_timeout_seconds_default: { type: integer, format: int64, x-topic: Requests, description: The timeout of a request without `Request-Timeout`. }
+        json_depth: { type: integer, format: int64, x-topic: Requests, description: 'The nesting of a request body, outside of `value_json`.' }
+        json_values: { type: integer, format: int64, x-topic: Requests, description: 'The members and elements of a request body, outside of `value_json`.' }
+        idle_timeout_seconds: { type: integer, format: int64, x-topic: Requests, description: The node closes a connection after this time without a request. Proxies and connection pools need a shorter limit. }
+        undo_keys: { type: integer, format: int64, x-topic: Writes, description: The keys that one request of an undo restores. }
+        undo_bytes: { type: integer, format: int64, x-topic: Writes, description: The size of the keys and values that one request of an undo restores. }
+        undo_versions: { type: integer, format: int64, x-topic: Writes, description: The versions that one request of an undo compares. }
+        undo_changes_listed: { type: integer, format: int64, x-topic: Writes, description: The changes that the dry run of an undo lists. }
+        condition_limit: { type: integer, format: int64, x-topic: Writes, description: 'The `limit` of a write by a condition. The limits of range deletes, patches and index entries apply too.' }
+        condition_rows: { type: integer, format: int64, x-topic: Writes, description: 'The rows that the conditions of a transaction examine in one region, unless its write has a `limit`.' }
+        condition_records: { type: integer, format: int64, x-topic: Writes, description: 'The keys, expiries and index entries that a transaction with a write by a condition stores in one region.' }
+        conditions_per_transaction: { type: integer, format: int64, x-topic: Writes, description: The comparisons of ranges and the writes by a condition in one transaction. }
+        history_seconds_min: { type: integer, format: int64, x-topic: The cluster, description: The lowest setting `history_seconds`. }
+        history_seconds_max: { type: integer, format: int64, x-topic: The cluster, description: The highest setting `history_seconds`. }
+        watches: { type: integer, format: int64, x-topic: Reads and watches, description: 'The watches of a node. Each range counts, and so does a long poll or a client that waits for a lock. Each core may always have an even share.' }
+        changes_wait_seconds: { type: integer, format: int64, x-topic: Reads and watches, description: The wait of a long poll. }
+        open_txn_seconds: { type: integer, format: int64, x-topic: Open transactions, description: The time from the beginning of an open transaction to its end. }
+        open_txn_keys: { type: integer, format: int64, x-topic: Open transactions, description: 'The keys that an open transaction writes, and also the keys and ranges that it reads.' }
+        open_txn_bytes: { type: integer, format: int64, x-topic: Open transactions, description: The keys and values that an open transaction writes. }
+        open_txn_locks: { type: integer, format: int64, x-topic: Open transactions, description: 'The locks of an open transaction. Beyond them it writes without a lock, and its reads with `lock` are refused.' }
+        open_txn_reserved_ranges: { type: integer, format: int64, x-topic: Open transactions, description: The ranges in `reserve`. }
+        region_reserved_ranges: { type: integer, format: int64, x-topic: Open transactions, description: 'The reserved ranges of one region. A further one waits for room, and then gets 429.' }
+        open_txn_bytes_per_node: { type: integer, format: int64, x-topic: Open transactions, description: 'All open transactions of a node. One token may use half, and at least 85 MiB.' }
+        lock_wait_seconds: { type: integer, format: int64, x-topic: Open transactions, description: The `wait_seconds` of a step. }
+        idempotency_key_bytes: { type: integer, format: int64, x-topic: Writes, description: An `Idempotency-Key`. }
+        idempotency_answer_bytes: { type: integer, format: int64, x-topic: Writes, description: The response that is stored for an `Idempotency-Key`. }
+        idempotency_seconds: { type: integer, format: int64, x-topic: Writes, description: How long the response for an `Idempotency-Key` is kept. }
+        regions: { type: integer, format: int64, x-topic: The cluster, description: The regions of a store. }
+        stores: { type: integer, format: int64, x-topic: The cluster, description: 'The stores of a cluster, of which 64 may be joining at a time.' }
+        replica_count: { type: integer, format: int64, x-topic: The cluster, description: The replicas of a region. }
+        labels: { type: integer, format: int64, x-topic: The cluster, description: 'The labels of a store, and the names in `spread_by`.' }
+        label_bytes: { type: integer, format: int64, x-topic: The cluster, description: 'The name of a label, and its value.' }
+        replace_after_seconds_min: { type: integer, format: int64, x-topic: The cluster, description: The lowest setting `replace_after_seconds`. }
+        replace_after_seconds_max: { type: integer, format: int64, x-topic: The cluster, description: The highest setting `replace_after_seconds`. }
+        move_bytes_per_second_min: { type: integer, format: int64, x-topic: The cluster, description: The lowest setting `move_bytes_per_second`. }
+        move_bytes_per_second_max: { type: integer, format: int64, x-topic: The cluster, description: The highest setting `move_bytes_per_second`. }
+        connections: { type: integer, format: int64, x-topic: Requests, description: 'The connections of a node, if it may open enough files.' }
+        streams_per_connection: { type: integer, format: int64, x-topic: Requests, description: The requests and watches on one HTTP/2 connection. }
+        unsent_response_bytes: { type: integer, format: int64, x-topic: Requests, description: 'The responses that wait on a node for their clients. Beyond it, new reads wait, and get 429 if no memory becomes free.' }
+        stall_bytes: { type: integer, format: int64, x-topic: Requests, description: The least that a client must transfer in `stall_seconds`. }
+        stall_seconds: { type: integer, format: int64, x-topic: Requests, description: 'A stalled client is disconnected after this time, or after about five seconds if others need its memory or its stream.' }
+        header_timeout_seconds: { type: integer, format: int64, x-topic: Requests, description: The time to send the header fields. }
+        txn_region_borders: { type: integer, format: int64, x-topic: Writes, description: The borders between regions that the ranges of a writing transaction cross. }
+        wide_txns_per_region: { type: integer, format: int64, x-topic: Writes, description: The concurrent transactions of a region that name ranges or many keys. }
+        staleness_seconds: { type: integer, format: int64, x-topic: Reads and watches, description: The `max_staleness_seconds` of a read. }
+        forwarded_bytes: { type: integer, format: int64, x-topic: Reads and watches, description: The values on their way from a leader to one other node. }
+        streams_per_core: { type: integer, format: int64, x-topic: Reads and watches, description: The streamed scans and queries that an event loop runs at a time. }
+        grouping_queries_per_core: { type: integer, format: int64, x-topic: Queries, description: 'The queries that group, sort or list columns on an event loop at a time. Further ones wait.' }
+        waiting_query_bytes_per_core: { type: integer, format: int64, x-topic: Queries, description: The queries that wait because of `grouping_queries_per_core`. }
+        query_columns: { type: integer, format: int64, x-topic: Queries, description: The columns of a query. }
+        column_name_bytes: { type: integer, format: int64, x-topic: Queries, description: The name of a column. }
+        column_path_parts: { type: integer, format: int64, x-topic: Queries, description: The parts in the path of a column. }
+        row_depth: { type: integer, format: int64, x-topic: JSON values, description: 'The nesting of a value in requests, patches and queries.' }
+        value_json_depth: { type: integer, format: int64, x-topic: JSON values, description: The nesting of a `value_json` in a response. A deeper value is returned as a string. }
+        patch_steps: { type: integer, format: int64, x-topic: JSON values, description: The steps of a JSON Patch. }
+        patch_work_bytes: { type: integer, format: int64, x-topic: JSON values, description: The JSON that the patches and comparisons of a transaction read in one region. Each step reads the whole value. }
+        open_txn_patch_work_bytes: { type: integer, format: int64, x-topic: JSON values, description: The JSON that the patches and comparisons of one request in an open transaction read. }
+        patched_bytes: { type: integer, format: int64, x-topic: JSON values, description: All values that the patches of a transaction produce. }
+        columns_listed: { type: integer, format: int64, x-topic: Queries, description: 'The members in `/v1/columns`, which lists as many nested ones too.' }
+        query_conditions: { type: integer, format: int64, x-topic: Queries, description: The conditions of a query. }
+        query_constants: { type: integer, format: int64, x-topic: Queries, description: The constants in the conditions of a query. }
+        query_constant_bytes: { type: integer, format: int64, x-topic: Queries, description: The size of all constants of a query. }
+        query_groups: { type: integer, format: int64, x-topic: Queries, description: 'The groups of a query, unless it has `order_by` and `limit`.' }
+        query_group_bytes: { type: integer, format: int64, x-topic: Queries, description: 'The size of the groups of a query, unless it has `order_by` and `limit`.' }
+        query_ranked_groups: { type: integer, format: int64, x-topic: Queries, description: The groups that a query with `order_by` and `limit` holds at a time. }
+        query_group_shares: { type: integer, format: int64, x-topic: Queries, description: 'How often a query with `order_by` and `limit` may read its range, each time for a share of the groups. Its result is still exact.' }
+        query_group_columns: { type: integer, format: int64, x-topic: Queries, description: The columns in `group_by`. }
+        query_aggregates: { type: integer, format: int64, x-topic: Queries, description: The `aggregates` of a query. }
+        query_sorted_rows: { type: integer, format: int64, x-topic: Queries, description: The rows of a query with `order_by`. }
+        query_sort_columns: { type: integer, format: int64, x-topic: Queries, description: The columns in `order_by`. }
+        query_sorted_cursor_bytes: { type: integer, format: int64, x-topic: Queries, description: The cursor of a sorted page. }
+        ranges_listed: { type: integer, format: int64, x-topic: Queries, description: The parts in `/v1/ranges`. }
+        watch_ranges: { type: integer, format: int64, x-topic: Reads and watches, description: The keys and ranges of one watch. }
+        watch_event_bytes: { type: integer, format: int64, x-topic: Reads and watches, description: 'One commit in a watch, or twice as much with `previous`.' }
+        merge_bytes: { type: integer, format: int64, x-topic: The cluster, description: 'Two regions that merge. With small disks or `--region-size`, it is the size at which a region splits.' }
+        tokens: { type: integer, format: int64, x-topic: The cluster, description: The tokens of a cluster. }
+        token_table_bytes: { type: integer, format: int64, x-topic: The cluster, description: 'The size of all tokens, with the keys of their issuers.' }
+        token_name_bytes: { type: integer, format: int64, x-topic: The cluster, description: The name of a token. }
+        token_rights: { type: integer, format: int64, x-topic: The cluster, description: The rights of a token. }
+        token_prefix_bytes: { type: integer, format: int64, x-topic: The cluster, description: The prefix of a right. }
+        token_claims: { type: integer, format: int64, x-topic: Sign-in, description: The claims that a token demands. }
+        token_jwt_text_bytes: { type: integer, format: int64, x-topic: Sign-in, description: 'Each name, text and address in the `jwt` of a token.' }
+        jwks_bytes: { type: integer, format: int64, x-topic: Sign-in, description: The key set of an issuer. }
+        ca_pem_bytes: { type: integer, format: int64, x-topic: Sign-in, description: The certificates of an issuer. }
+        jwt_bytes: { type: integer, format: int64, x-topic: Sign-in, description: A JWT. A larger one gets 401. }
+        jwt_rights: { type: integer, format: int64, x-topic: Sign-in, description: 'The rights of a JWT, after its claims have replaced the variables.' }
+        subject_bytes: { type: integer, format: int64, x-topic: Sign-in, description: The `sub` of a JWT. }
+        subject_streams_default: { type: integer, format: int64, x-topic: Sign-in, description: 'The watches and streams of a subject on a node, unless its token has `streams`.' }
+        subject_open_txns: { type: integer, format: int64, x-topic: Sign-in, description: 'The open transactions of a subject on a node, unless the `streams` of its token allow more.' }
+        subject_open_txn_bytes: { type: integer, format: int64, x-topic: Sign-in, description: The memory of the open transactions of a subject on a node. }
+        subject_history_seconds: { type: integer, format: int64, x-topic: Sign-in, description: The age of the versions that a subject without a role reads. }
+        subjects_per_core: { type: integer, format: int64, x-topic: Sign-in, description: The subjects that use a limited rate on an event loop at the same time. }
+        waiting_jwts_per_core: { type: integer, format: int64, x-topic: Sign-in, description: The requests that wait on an event loop for the verification of a new JWT. Further ones get 503. }
+        restores: { type: integer, format: int64, x-topic: The cluster, description: The unfinished restores. }
+        records_listed: { type: integer, format: int64, x-topic: The cluster, description: The entries in `/v1/locks` and `/v1/debug/versions`. }
+        conflicts_listed: { type: integer, format: int64, x-topic: Writes, description: The keys that `txn_conflict` names. }
+        size_ranges: { type: integer, format: int64, x-topic: The cluster, description: The ranges of a request to `/v1/sizes`. }
+        quotas: { type: integer, format: int64, x-topic: The cluster, description: The quotas of a cluster. }
+        quota_prefix_bytes: { type: integer, format: int64, x-topic: The cluster, description: The prefix of a quota. }
+        indexes: { type: integer, format: int64, x-topic: Indexes, description: The indexes of a cluster. }
+        indexes_per_key: { type: integer, format: int64, x-topic: Indexes, description: The indexes that cover one key. }
+        index_columns: { type: integer, format: int64, x-topic: Indexes, description: The columns of an index. }
+        index_prefix_bytes: { type: integer, format: int64, x-topic: Indexes, description: The prefix of an index. }
+        index_definition_bytes: { type: integer, format: int64, x-topic: Indexes, description: 'The whole definition of an index, as JSON.' }
+        index_cell_bytes: { type: integer, format: int64, x-topic: Indexes, description: One indexed value. A row beyond this limit does not fit its index. }
+        index_list_elements: { type: integer, format: int64, x-topic: Indexes, description: The elements of an indexed list. A row beyond this limit does not fit its index. }
+        index_row_bytes: { type: integer, format: int64, x-topic: Indexes, description: The index entries of one row. A row beyond this limit does not fit its index. }
+        index_entry_bytes: { type: integer, format: int64, x-topic: Indexes, description: The index entries of a transaction in one region. }
       example:
         key_bytes: 4096
         value_bytes: 4194304
@@ -4914,6 +4909,78 @@ components:
         replace_after_seconds_max: 31536000
         move_bytes_per_second_min: 65536
         move_bytes_per_second_max: 1099511627776
+        connections: 20000
+        streams_per_connection: 100
+        unsent_response_bytes: 268435456
+        stall_bytes: 4096
+        stall_seconds: 30
+        header_timeout_seconds: 10
+        txn_region_borders: 20000
+        wide_txns_per_region: 1024
+        staleness_seconds: 3600
+        forwarded_bytes: 33554432
+        streams_per_core: 32
+        grouping_queries_per_core: 32
+        waiting_query_bytes_per_core: 16777216
+        query_columns: 2048
+        column_name_bytes: 256
+        column_path_parts: 16
+        row_depth: 512
+        value_json_depth: 32
+        patch_steps: 1000
+        patch_work_bytes: 67108864
+        open_txn_patch_work_bytes: 16777216
+        patched_bytes: 16777216
+        columns_listed: 1000
+        query_conditions: 64
+        query_constants: 10000
+        query_constant_bytes: 1048576
+        query_groups: 10000
+        query_group_bytes: 8388608
+        query_ranked_groups: 25000
+        query_group_shares: 16
+        query_group_columns: 16
+        query_aggregates: 64
+        query_sorted_rows: 10000
+        query_sort_columns: 16
+        query_sorted_cursor_bytes: 8192
+        ranges_listed: 10000
+        watch_ranges: 64
+        watch_event_bytes: 67108864
+        merge_bytes: 10737418240
+        tokens: 10000
+        token_table_bytes: 16777216
+        token_name_bytes: 64
+        token_rights: 64
+        token_prefix_bytes: 1024
+        token_claims: 16
+        token_jwt_text_bytes: 2048
+        jwks_bytes: 262144
+        ca_pem_bytes: 65536
+        jwt_bytes: 16384
+        jwt_rights: 512
+        subject_bytes: 1024
+        subject_streams_default: 64
+        subject_open_txns: 16
+        subject_open_txn_bytes: 33554432
+        subject_history_seconds: 3600
+        subjects_per_core: 50000
+        waiting_jwts_per_core: 1024
+        restores: 64
+        records_listed: 500
+        conflicts_listed: 16
+        size_ranges: 200
+        quotas: 200
+        quota_prefix_bytes: 1024
+        indexes: 200
+        indexes_per_key: 8
+        index_columns: 8
+        index_prefix_bytes: 1024
+        index_definition_bytes: 2048
+        index_cell_bytes: 1024
+        index_list_elements: 256
+        index_row_bytes: 262144
+        index_entry_bytes: 16777216
     NodeStatus:
       type: object
       required: [version, revision, node_id, store_id, started_at, uptime_seconds, ready, store, checks]

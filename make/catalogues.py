@@ -1,4 +1,4 @@
-"""Generates the manual's tables of metrics, failpoints and alerts, for make/openapi-json.
+"""Generates the manual's tables of limits, metrics, failpoints and alerts, for make/openapi-json.
 
 These pages also have written text, so only the part between two markers is replaced. The Swift
 declarations are read as text, which needs no build. Swift tests compare the resulting tables with
@@ -32,6 +32,14 @@ METRIC_SECTIONS = {
     "Storage and commits": ["storage", "engine"],
 }
 
+#: The values of `x-topic` in the schema Limits, in the order of the page.
+LIMIT_TOPICS = [
+    "Keys and values", "Requests", "Writes", "JSON values", "Open transactions",
+    "Reads and watches", "Queries", "Indexes", "The cluster", "Sign-in",
+]
+BYTE_UNITS = {"TiB": 1 << 40, "GiB": 1 << 30, "MiB": 1 << 20, "KiB": 1 << 10, "bytes": 1}
+TIME_UNITS = {"days": 86400, "h": 3600, "min": 60, "s": 1}
+
 
 def swift(folder: str, pattern: str) -> str:
     return "".join(file.read_text("utf-8") for file in sorted(Path(folder).glob(pattern)))
@@ -43,6 +51,27 @@ def words(text: str) -> list[str]:
 
 def quoted(names: list[str]) -> str:
     return " ".join(f"`{name}`" for name in names)
+
+
+def amount(name: str, value: int) -> str:
+    """The value of a limit, in the largest unit that divides it."""
+    units = BYTE_UNITS if "_bytes" in name else TIME_UNITS if "_seconds" in name else {"": 1}
+    unit = next(unit for unit, size in units.items() if value % size == 0)
+    count = value // units[unit]
+    return "24 h" if (count, unit) == (1, "days") else f"{count:,} {unit}"
+
+
+def limits(document: Node) -> Iterator[str]:
+    schema = document["components"]["schemas"]["Limits"]
+    rows: dict[str, list[list[str]]] = {topic: [] for topic in LIMIT_TOPICS}
+    for name, field in sorted(schema["properties"].items()):
+        if field.get("x-topic") not in rows or name not in schema["example"]:
+            sys.exit(f"openapi.yaml: give the limit {name} an example, and one of {LIMIT_TOPICS}")
+        value = amount(name, schema["example"][name])
+        rows[field["x-topic"]].append([f"`{name}`", value, field["description"]])
+    for topic in LIMIT_TOPICS:
+        yield f"## {topic}"
+        yield table(["name", "limit", "applies to"], rows[topic])
 
 
 def metrics() -> Iterator[str]:
@@ -95,10 +124,11 @@ def alerts(file: Node) -> Iterator[str]:
         yield table(["alert", "message", "what to do"], rows[severity])
 
 
-def pages(rules: Node) -> dict[str, str]:
-    """The text of each page by its path. `rules` is the parsed file ALERTS."""
+def pages(document: Node, rules: Node) -> dict[str, str]:
+    """The text of each page by its path. The arguments are the parsed openapi.yaml and ALERTS."""
     texts = {}
     for path, source, paragraphs in [
+        ("docs/reference/limits.md", "openapi.yaml", limits(document)),
         ("docs/reference/metrics.md", METRICS, metrics()),
         ("docs/reference/failpoints.md", FAILPOINTS, failpoints()),
         ("docs/reference/alerts.md", ALERTS, alerts(rules)),
