@@ -51,6 +51,7 @@ soak: setup-test $(BUILT_PROGRAM) postgres ## all parts together under faults, f
 test-scaling: setup-test $(BUILT_PROGRAM) ## grow, shrink and break real clusters
 	$(call pytest,.venv,scaling,long) --verbosity 1
 
+# WEED names an installed SeaweedFS, instead of that of conda-forge.
 test-backup-long: setup-test $(BUILT_PROGRAM) ## backups and archives under faults, and S3
 	$(call pytest,.venv,backup,long)
 
@@ -87,6 +88,7 @@ test-access-long: setup-tools $(BUILT_PROGRAM) ## tokens with the page, Promethe
 test-swift-package: setup-test $(BUILT_PROGRAM) ## use the Swift library from another package
 	$(call pytest,.venv,swift,long)
 
+# It packs the program under test, and so replaces the files of `make dist` and `make deb`.
 test-dist: setup-test tarball deb ## as root: install both packages on Debian 12 and 13
 	@make/packages debootstrap
 	MARTLET_TEST_TARBALL=$(ARCHIVE) MARTLET_TEST_PACKAGE=$(DEB) \
@@ -132,6 +134,7 @@ test-guest: setup-test $(BUILT_PROGRAM) ## as root: systemd, Docker and losses o
 	@make/packages debootstrap qemu-system-x86 qemu-utils e2fsprogs cpio libeatmydata1
 	$(call pytest,.venv,guest,long) --numprocesses $(GUESTS) --dist loadfile -rfEs --durations 10
 
+# MARTLET_TEST_KUBERNETES names another folder with these programs.
 KUBERNETES := .build/kubernetes
 
 $(KUBERNETES)/installed:
@@ -155,7 +158,9 @@ $(TPCH_DATA)/queries.json: $(SUITES)/package/generate_tpch.py .build/tpch/instal
 test-python-engines: setup-tools $(TPCH_DATA)/queries.json $(BUILT_PROGRAM)
 	TPCH_DATA=$(TPCH_DATA) $(call pytest,$(PYTHON_VENV),package,long)
 
-# SQLLOGICTEST=FOLDER adds the files of sqllogictest in that folder.
+# SQLLOGICTEST=FOLDER adds the files of sqllogictest in that folder, and MIGRATION_ROWS sets the
+# size of a migration. The rolling upgrade needs MARTLET_PREVIOUS_PROGRAM, with the martlet.so of
+# that release in the same folder.
 test-postgres-engines: setup-tools .build/sql/installed $(TPCH_DATA)/queries.json \
     $(BUILT_PROGRAM) postgres
 	@make/packages libpostgresql-jdbc-java

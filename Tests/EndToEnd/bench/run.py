@@ -6,7 +6,13 @@
 #
 # ROUNDS and SECONDS set the length of each measurement. ROWS sets the size of the data that is
 # resumed, backed up, queried, copied and merged, and that of YCSB. FLUSHES sets the length of the
-# load before a steady state. ETCD replaces the newest etcd. BENCH_PORT is the first of 200 ports.
+# load before a steady state, and 0 skips it. ONLY selects measurements of the parts whose scripts
+# say so. Each choice of these has its own results, so give `make bench-docs` the same.
+#
+# ETCD replaces the newest etcd of PATH, of Debian's unstable suite and of conda-forge. MONGOD
+# replaces conda-forge's MongoDB, without which that column stays empty. BENCH_PORT is the first of
+# 200 ports. `make bench-fill` writes the rows of YCSB in advance. They take about 4 GB in
+# .build/bench/ycsb, twice as much during a run, and are written again for a changed program.
 import contextlib
 import datetime
 import json

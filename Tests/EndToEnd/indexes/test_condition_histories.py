@@ -1,4 +1,26 @@
-"""The bad histories W1 to W9 of writes by a condition, played with failpoints and locks."""
+"""The bad histories of writes by a condition, played with failpoints on real nodes.
+
+- W1: Two clients find a room free, and write different keys. Rule: The compared range is in the
+  footprint.
+- W2: A step of the query ends before the overlapping row, and the comparison holds. Rule: A
+  comparison reads to the end or to a match, or it fails as too large.
+- W3: An order is paid after it was found, and then deleted. Rule: Finding and writing are one
+  decision.
+- W4: A patch moves a row forwards in the index, where it is met again. Rule: The search reads only
+  the stored state, and `next` is a key.
+- W5: A region splits, and each half applies the limit. Or the parent writes keys that the split has
+  taken while it read. Rule: The first region ends the operation. The leader refuses the decision if
+  a split has cut its piece since, and the gateway sends it again.
+- W6: A matching row expires before the commit, and the patch revives it. Rule: The decision notes
+  the first expiry of its matches, and is repeated if its timestamp comes later. The revision of a
+  prewrite examines only the keys up to the last one that has an intent.
+- W7: A response is lost, and the repetition takes another job. Rule: The recorded outcome has the
+  count, the entries and `next`.
+- W8: An earlier operation of the branch writes into the range, and the search misses that row.
+  Rule: The gateway refuses such a request.
+- W9: The search runs at the low priority of queries while writers wait for its range. Rule: It is a
+  part of the decision, which runs on the usual reader threads.
+"""
 
 import contextlib
 import http.client

@@ -51,7 +51,7 @@ def test_the_packed_client_has_types_and_runs_the_examples(node, tmp_path):
 
 
 def open_questions(chromium, site, node):
-    (source,) = blocks("clients/javascript.md#a-web-application", "html")
+    source = (ROOT / "docs/examples/questions/index.html").read_text()
     # Under one name, the browser's cache could keep the page of an earlier node.
     name = f"{uuid.uuid4()}.html"
     (site.folder / name).write_text(source.replace(ADDRESS, node.url))

@@ -6,12 +6,13 @@ import re
 import pytest
 from admin import Admin, await_status, right
 from browser import Browser
-from harness import WAIT_SECONDS, Programs, patience
+from harness import ROOT, WAIT_SECONDS, Programs, patience
 from harness.pages import blocks
 from issuer import TOLERANCE
 from logins import LoginIssuer
 
 GUIDE = "setup/sign-in.md#in-a-web-application"
+EXAMPLE = ROOT / "docs/examples/questions"
 #: What a visitor can do in the console of the browser. It returns the code of the error.
 CONSOLE = """
     const [url, method, ...values] = arguments;
@@ -45,8 +46,8 @@ def visit(admin, issuer, site, tmp_path):
     with contextlib.closing(Programs(tmp_path, admin.node.url)) as programs:
         programs.variables["MARTLET_TOKEN_FILE"] = str(admin.file)
         programs.run("sh", "-ec", local(*blocks(GUIDE, "sh")))
-    login, lines = blocks(GUIDE, "js")
-    (page,) = blocks("clients/javascript.md#a-web-application", "html")
+    (lines,) = blocks(GUIDE, "js")
+    login, page = ((EXAMPLE / name).read_text() for name in ("login.js", "index.html"))
     (site.folder / "talk.html").write_text(local(re.sub("const db.*\n *const own.*", lines, page)))
     (site.folder / "login.js").write_text(local(login))
 

@@ -1,7 +1,7 @@
 /// DDL. A change is part of its transaction, like a write of rows, and returns the new table.
 ///
 /// Every change locks its table, and one that depends on the rows also watches their range. No
-/// change commits its transaction. The histories are in docs/dev/migrations.md.
+/// change commits its transaction. The protocol is in docs/dev/migrations.md.
 package import Base
 
 package struct SchemaChange {

@@ -1,5 +1,5 @@
 /// What a commit checks for its foreign keys: the parents of its rows still exist, and the keys
-/// that it removes have no new children. The histories are in docs/dev/foreign-keys.md.
+/// that it removes have no new children. The protocol is in docs/dev/foreign-keys.md.
 internal import Base
 
 struct ReferenceChecks {

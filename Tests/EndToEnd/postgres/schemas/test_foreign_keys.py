@@ -1,4 +1,17 @@
-"""Foreign keys between sessions and servers: the histories of docs/dev/foreign-keys.md."""
+"""Foreign keys between sessions and servers; see docs/dev/foreign-keys.md.
+
+In these histories, A and B are transactions on different servers, and have no row locks.
+
+- (1) A inserts a child and finds its parent. (2) B deletes the parent and commits. (3) A commits.
+  Rule: The commit requires that the parent's key exists: its row key, or its entry in the unique
+  index.
+- (1) A deletes a parent, and finds or deletes its children. (2) B commits a new child. (3) A
+  commits. Rule: The commit searches for children at a new version, and names the searched ranges as
+  read.
+- (1) A adds a key and validates the rows. (2) B, which knows no key, deletes a parent or inserts an
+  orphan. (3) Both commit. Rule: B waits for A's leases. If they expire and B is first, A fails,
+  because it watches both tables. If A is first, B fails, because both descriptions have changed.
+"""
 
 import json
 import threading

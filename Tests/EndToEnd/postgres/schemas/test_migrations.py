@@ -1,4 +1,24 @@
-"""Changes of tables that no commit can rewrite: the histories of docs/dev/migrations.md."""
+"""Changes of tables that no commit can rewrite; see docs/dev/migrations.md.
+
+In these histories, A migrates a table, and B is on another server.
+
+- (1) A copies a row. (2) Its lease expires, and B updates the row. (3) A commits the old value.
+  Rule: The old rows must be unchanged since a version before the copy. Each renewal of the lease
+  keeps that version in the history.
+- (1) A locks a table, and adds the next number. (2) B's insert reads the old rows. (3) B commits
+  the same number after A. Rule: A statement that finds another version waits for the lease, and
+  reads only then.
+- (1) B inserts a row in a pipeline, without `BEGIN`, and gets its result. (2) A locks the table,
+  and ends. (3) B ends the pipeline. Rule: Only a simple query with one statement and no result rows
+  leaves the check to its commit.
+- (1) A truncates a table, and its lease expires. (2) B inserts a row. (3) A's commit deletes it.
+  Rule: After an expiry, the table must be unchanged since the `TRUNCATE`.
+- (1) A and B lease one table each. (2) Each waits for the other's table. Rule: A transaction with a
+  lease returns 40001 instead of waiting.
+- (1) A crashes. (2) The guards expire, and the draft stays. Rule: The next writer restores the
+  guards. A draft's record is written first, and a sweep takes it when A's heartbeat key has
+  expired.
+"""
 
 import json
 import os
