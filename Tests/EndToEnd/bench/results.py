@@ -64,8 +64,6 @@ def markdown(titles, rows, caption=""):
     def line(cells):
         return "| " + " | ".join(cells) + " |"
 
-    # A reader would otherwise expect the ratio of the two medians beside it.
-    titles = ["median ratio per round" if title == "ratio" else title for title in titles]
     is_text = [any(isinstance(row[n], str) for row in rows) for n in range(len(titles))]
     rule = "|" + "".join("---|" if text else "---:|" for text in is_text)
     lines = [caption, "", line(titles), rule, *(line(map(cell, row)) for row in rows)]
@@ -93,10 +91,16 @@ def ratio(ours, theirs, what="rate"):
     return median([own / other for own, other in pairs])
 
 
-def row(title, ours, theirs):
-    return [title, median(ours), median(theirs), ratio(ours, theirs)]
+def row(title, ours, theirs, what="rate"):
+    """The two figures of the round with the median ratio, so that they agree with that ratio."""
+    pairs = zip(numbers(ours, what), numbers(theirs, what), strict=False)
+    rounds = [(own / other, own, other) for own, other in pairs]
+    if not rounds:
+        return [title, median(ours, what), median(theirs, what), None]
+    quotient, own, other = statistics.median_low(rounds)
+    return [title, own, other, quotient]
 
 
 def compare(title, measure, subjects):
-    """Measures two subjects, and returns the row with their medians and their ratio."""
+    """Measures two subjects, and returns their row."""
     return row(title, *alternate(title, measure, subjects).values())

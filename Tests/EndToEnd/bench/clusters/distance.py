@@ -82,8 +82,7 @@ def latencies(ours: Martlet, etcd: Etcd | None, milliseconds: int) -> list[list[
             subjects["etcd"] = (etcd, across.request_for(kind, etcd), "")
         figures = alternate(title, subjects, 1)
         both = [figures["Martlet"], figures.get("etcd")]
-        medians = [results.median(each, "p50") for each in both]
-        rows.append([f"{milliseconds} ms: {title}", *medians, results.ratio(*both, "p50")])
+        rows.append(results.row(f"{milliseconds} ms: {title}", *both, "p50"))
     return rows
 
 

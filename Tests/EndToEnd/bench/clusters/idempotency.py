@@ -41,8 +41,10 @@ def run():
         times = results.alternate("latency", lambda lua: measure(nodes, lua, "latency"), scripts)
 
     def row(title, figures, what):
-        return [title, *(results.median(figures[name], what) for name in scripts),
-                None if what == "async" else results.ratio(figures[WITH], figures[WITHOUT], what)]
+        if what == "async":
+            return [title, *(results.median(figures[name], what) for name in scripts), None]
+        _, keyed, plain, ratio = results.row(title, figures[WITH], figures[WITHOUT], what)
+        return [title, plain, keyed, ratio]
 
     results.save("idempotency", ["two keys", *scripts, "with ÷ without"], [
         row("one region: transactions/s", within, "rate"),

@@ -101,8 +101,7 @@ def running_copy(kind: type[Database], data: Path) -> Iterator[Database]:
 
 
 def row(title: str, figures: dict[str, list], what: str = "rate") -> list:
-    both = figures[Martlet.name], figures.get(MongoDB.name)
-    return [title, *(results.median(each, what) for each in both), results.ratio(*both, what)]
+    return results.row(title, figures[Martlet.name], figures.get(MongoDB.name), what)
 
 
 def measure_rounds(
