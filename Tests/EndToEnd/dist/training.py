@@ -19,6 +19,8 @@ CLIENTS_PER_NODE = 6
 ROUNDS = 40
 # The rows of each client's bulk commit: more than an ordinary commit of one phase may have.
 BULK_ROWS = 1200
+# The jobs that a client adds to its queue in each round.
+JOBS = 8
 # Each is a region. The last one has the indexes.
 TABLES = ("a/", "b/", "c/", "d/")
 NAME, TEAM = ({"name": name, "type": "text"} for name in ("name", "team"))
@@ -87,6 +89,28 @@ def send_queries(client: Client, table: str, row: Json) -> None:
     ask(TABLES[-1], "team", aggregates=[{"op": "count"}])
 
 
+def send_conditions(client: Client, prefix: str) -> None:
+    """Books a free range, and takes, patches and deletes the jobs of a queue."""
+
+    def jobs(state: str) -> Json:
+        where = [{"column": "team", "op": "eq", "value": state}]
+        return {"prefix": prefix, "matching": {"columns": [TEAM], "where": where}}
+
+    job = {"op": "insert", "prefix": prefix, "value_json": {"team": "new", "age": 0}}
+    free = [jobs("new") | {"exists": False}]
+    client.succeed("POST", "/v1/txn", {"compare": free, "then": [job] * JOBS})
+    take = {"op": "merge", "value_json": {"team": "taken"}, "limit": 1, "return_entry": True}
+    step = {"op": "increment", "path": "/age", "value": 1}
+    for operation in (
+        jobs("new") | take,
+        jobs("new") | {"op": "patch", "value_json": [step]},
+        jobs("new") | {"op": "delete", "limit": JOBS},
+        jobs("taken") | {"op": "delete"},
+    ):
+        headers = {"Idempotency-Key": str(uuid.uuid4())}
+        client.succeed("POST", "/v1/txn", {"then": [operation]}, headers)
+
+
 def send_bulk(client: Client, prefix: str) -> None:
     """Commits many new keys of one region."""
     row = {"op": "put", "value_json": {"note": "x" * 80}}
@@ -101,9 +125,10 @@ def load_versioned_keys(cluster: Cluster) -> None:
     def work(number: int, node: Node) -> None:
         chance = random.Random(number)
         with node.connect() as client:
-            for _ in range(ROUNDS):
+            for turn in range(ROUNDS):
                 keys = [f"{table}{chance.randrange(ROUNDS)}-{number}" for table in TABLES]
                 send_round(client, keys, chance.randrange(100))
+                send_conditions(client, f"{TABLES[turn % len(TABLES)]}jobs/{number}/")
             send_bulk(client, f"0/{number}/")
 
     nodes = cluster.nodes * CLIENTS_PER_NODE
@@ -123,6 +148,8 @@ def main(folder: Path) -> None:
             declare(cluster[0], index | {"prefix": TABLES[-1]}, name)
         load_raw_keys(cluster)
         load_versioned_keys(cluster)
+        for table in TABLES[1:]:
+            cluster.command("region", "merge", "--kv", table)
 
 
 if __name__ == "__main__":
