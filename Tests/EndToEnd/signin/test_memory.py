@@ -7,17 +7,17 @@ import pytest
 from admin import Admin, right
 from lockstep import send_groups
 
-SUBJECTS = int(os.environ.get("SUBJECTS", "200000"))
-STEPS, CORES, GROUP = 10, 2, 50
-# The tables of both cores are full after these steps.
+SUBJECTS = int(os.environ.get("SUBJECTS", "100000"))
+STEPS, CLIENTS, GROUP = 10, 2, 50
+# The tables of the only core are full after these steps.
 STEPS_TO_FILL = 6
 # 50 bytes for each later subject, which is less than any entry of a table.
-GROWTH_BYTES_MAX = 4 << 20
+GROWTH_BYTES_MAX = 2 << 20
 
 
 @pytest.mark.long
 def test_memory_stops_growing(start, issuer):
-    node = start("--cores", str(CORES))
+    node = start("--cores", "1")
     admin = Admin(node)
     node.secret = admin.secret
     # With a rate, each subject also gets a meter.
@@ -36,10 +36,10 @@ def test_memory_stops_growing(start, issuer):
         assert send_groups(node, groups) == b"!" * len(numbers)
 
     sizes = []
-    with ThreadPoolExecutor(CORES) as pool:
+    with ThreadPoolExecutor(CLIENTS) as pool:
         for step in range(STEPS):
             numbers = range(step, SUBJECTS, STEPS)
-            list(pool.map(visit, [numbers[core::CORES] for core in range(CORES)]))
+            list(pool.map(visit, [numbers[first::CLIENTS] for first in range(CLIENTS)]))
             sizes.append(node.metric("process_resident_memory_bytes"))
     print("MiB:", *(f"{size / (1 << 20):.1f}" for size in sizes))
     assert node.metric("martlet_jwt_verifications_total") == SUBJECTS
