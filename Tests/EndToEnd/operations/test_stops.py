@@ -74,3 +74,9 @@ def test_a_removed_store_may_stop(new_cluster, replicas):
     for name, node in ("self", removed), (removed.id, cluster[0]):
         said = cluster.command("stores", "--safe-to-stop", name, "--wait", through=node)
         assert said.strip() == f"store {removed.id} may be stopped"
+
+
+def test_self_is_refused_with_several_addresses(new_cluster):
+    cluster = new_cluster(3)
+    refusal = cluster.run("stores", "--safe-to-stop", "self", "--url", cluster[1].url)
+    assert refusal.returncode == 64 and "self_ambiguous" in refusal.stderr

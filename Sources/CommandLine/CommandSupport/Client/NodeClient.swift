@@ -14,6 +14,8 @@ internal import Terminal
 
 package struct NodeClient {
     package let nodes: NodeAddresses
+    /// Whether any of several nodes may answer.
+    package let hasSeveralAddresses: Bool
     private var client: HTTPClient { nodes.current }
     /// The limit for each request; a scan sends one for each page.
     package let timeout: Duration
@@ -78,6 +80,7 @@ package struct NodeClient {
             "on a command about one node", advice: "run the command for each address")
         rules.trusted.warnIfUnused(
             at: origins, areSettings: url == nil && ClientFile.value(of: .url) != nil)
+        hasSeveralAddresses = origins.count > 1 && !isAboutOneNode
         nodes = NodeAddresses(
             origins.prefix(isAboutOneNode ? 1 : origins.count).map {
                 HTTPClient($0, options: options)

@@ -41,7 +41,7 @@ struct StoresCommand: AsyncParsableCommand {
     @Option(
         help: ArgumentHelp(
             "Exit 0 if every region stays writable without this store, and 1 if not. \"self\" is "
-                + "the node of --url.", valueName: "id"))
+                + "the node at the only address of --url.", valueName: "id"))
     var safeToStop: String?
 
     @Flag(help: "With --safe-to-stop: if waiting can help, wait an hour or for --timeout.")
@@ -101,6 +101,15 @@ struct StoresCommand: AsyncParsableCommand {
         let end = connection.rules.hasTimeout ? first.deadline : .now + Self.stopWaitMax
         var store = name
         if name == "self" {
+            // History otherwise: (1) MARTLET_URL names all nodes, (2) each machine checks the
+            // first of them, (3) the others stop unchecked.
+            guard !first.hasSeveralAddresses else {
+                throw CommandFailure(
+                    Diagnosis(
+                        .error, "self_ambiguous", "self could mean any of several addresses",
+                        advice: "--url with only the node that will stop, or give its number"),
+                    .usage)
+            }
             store = "\(try ClusterView(try await ClusterView.list(first, output)).own)"
         }
         var line = ProgressLine()
