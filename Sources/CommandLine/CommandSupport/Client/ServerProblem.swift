@@ -111,6 +111,9 @@ package struct ServerProblem {
             }
         case .quotaExceeded where detail?.contains("write_bytes_per_day") == true:
             server.command("token show", because: "shows this token's limits")
+        // The token of an application may not list the quotas.
+        case .quotaExceeded where server.hasToken:
+            "delete keys, or ask an admin to raise the quota"
         case .outcomeUnknown where changes == .stores: server.storesAdvice
         case .outcomeUnknown where changes == .regions, .regionNotFound: server.regionsAdvice
         case .outcomeUnknown where changes == .tokens, .tokenNotFound: server.tokensAdvice
