@@ -187,7 +187,7 @@ import Testing
         "raw count", "kv", "kv get", "kv put", "kv delete", "kv scan", "kv count", "kv touch",
         "kv increment", "kv export", "kv import", "kv undo", "kv txn", "raw import", "raw export",
         "kv query", "kv columns", "quota", "quota set", "archive list", "encrypt", "decrypt",
-        "index", "index create", "index list", "index remove", "kv patch",
+        "index", "index create", "index list", "index remove", "kv patch", "txn rollback",
         "txn list", "region list", "region split", "region move", "moves", "settings", "undrain",
         "du", "top", "slow", "requests list", "requests cancel", "kv history", "region merge",
     ])

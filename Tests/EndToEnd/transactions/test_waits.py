@@ -173,6 +173,17 @@ def test_the_command_lists_open_transactions(cluster):
     assert "  127.0.0.1\n" in cluster.command("txn", "list", "-o", "table")
 
 
+def test_the_command_rolls_back_unless_the_transaction_has_committed(cluster):
+    left = Txn(cluster, put("k"), ttl_seconds=300)
+    for _ in range(2):
+        assert cluster.command("txn", "rollback", left.id) == f"rolled back {left.id}\n"
+    following = Txn(cluster)
+    assert following.lock("k", wait=20).status == 404
+    ok(following.commit())
+    refusal = cluster.run("txn", "rollback", following.id)
+    assert refusal.returncode != 0 and "txn_ended" in refusal.stderr
+
+
 def unlock(key):
     return {"op": "unlock", "key": key}
 

@@ -1,4 +1,4 @@
-/// `martlet txn list`: the transactions that hold locks, from `GET /v1/locks`.
+/// `martlet txn`: lists the transactions that hold locks, and ends an open one.
 ///
 /// The node lists one lock for each part of a transaction. The table has a row per transaction.
 internal import API
@@ -12,8 +12,29 @@ internal import Terminal
 
 struct TxnCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "txn", abstract: "Inspect running transactions.",
-        subcommands: [TxnListCommand.self])
+        commandName: "txn", abstract: "Inspect running transactions, or roll one back.",
+        subcommands: [TxnListCommand.self, TxnRollbackCommand.self])
+}
+
+struct TxnRollbackCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "rollback",
+        abstract: "End an open transaction without its writes, and release its keys.",
+        discussion: """
+            The command can be repeated. It fails if the transaction has committed.
+              martlet txn rollback ID
+            """)
+
+    @Argument(help: "The id that martlet txn list shows.") var id: String
+    @OptionGroup var output: OutputOptions
+    @OptionGroup var connection: ConnectionOptions
+
+    func run() async throws {
+        let target = Bytes("/v1/txns/\(percentEncoded(id))/rollback".utf8)
+        let body = try await connection.connect().call("POST", target, json: output.isJSON).body
+        if output.isDocument { return try output.emitDocument(body) }
+        printLine("rolled back \(id)")
+    }
 }
 
 struct TxnListCommand: AsyncParsableCommand {
@@ -22,7 +43,7 @@ struct TxnListCommand: AsyncParsableCommand {
         abstract: "List the transactions that hold locks, the oldest first.",
         discussion: """
             Commits that are large or span regions take locks. So do open transactions,
-            which have a table of their own; POST /v1/txns/ID/rollback ends one. If the
+            which have a table of their own; martlet txn rollback ends one. If the
             node that runs a transaction fails, its locks end within seconds.
               martlet txn list
               martlet txn list --json    # every lock, with its first key

@@ -95,11 +95,13 @@ OF_CLUSTERS = {
     "settings --balance false": "",
     "region merge --kv t/m": "",
 }
-# These ask no node with a token. `bench` measures refusals too, and a move is one request.
+# These ask no node with a token. `bench` measures refusals too, and a move or a rollback is
+# one request.
 EXEMPT = {
     *("serve", "playground", "verify", "recover", "encrypt", "decrypt", "doctor", "version"),
     *("completion", "config show", "config validate", "token recover", "archive list"),
     *("archive verify", "archive export", "bench", "region move", "requests cancel"),
+    "txn rollback",
 }
 
 
