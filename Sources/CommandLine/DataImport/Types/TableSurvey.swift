@@ -79,6 +79,8 @@ struct TableSurvey {
                 fitting = chosen
             }
         }
+        // No country writes both a decimal comma and the month before the day.
+        if fitting == [.dayFirst, .monthFirst], hasOnlyDecimalCommas { fitting = .dayFirst }
         if fitting.count > 1, let example = column.dependent {
             guard fitting != .numbers else {
                 let fact = "\(example.text) may have a fraction or thousands; give --decimal-mark"
@@ -95,6 +97,10 @@ struct TableSurvey {
             }
         }
         return fitting.first
+    }
+
+    private var hasOnlyDecimalCommas: Bool {
+        evidentSpellings.intersection([.numbers, .monthFirst]) == .comma
     }
 
     /// The spellings of the columns that have only one reading.

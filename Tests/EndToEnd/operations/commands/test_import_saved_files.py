@@ -164,6 +164,16 @@ def test_another_column_tells_the_spelling(load, node):
     ]
 
 
+def test_a_decimal_comma_puts_the_day_first(load, node):
+    load("id;price;paid\n1;19,90;03.01.2027\n")
+    assert rows(node) == [{"id": 1, "price": 19.9, "paid": "2027-01-03"}]
+
+
+@pytest.mark.parametrize("cells", ["19.90;03/01/2027", "19,90;03/01/27"])
+def test_other_numbers_or_short_years_leave_the_order_open(cells, load):
+    assert "--date-order" in error(load(f"id;price;paid\n1;{cells}\n", status=65))
+
+
 @pytest.mark.parametrize(
     ("cells", "cause"),
     [
