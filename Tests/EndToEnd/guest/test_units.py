@@ -126,7 +126,7 @@ def test_a_crash_leaves_a_stack_and_the_node_returns(guest):
 
 def test_the_archive_unit_stores_what_a_restore_needs(guest):
     guest.run("systemctl start martlet; install -d -o martlet /mnt/shop")
-    _, verify, _, service = blocks("operations/backup.md#continuous-backup", "sh")
+    _, verify, service = blocks("operations/backup.md#continuous-backup", "sh")
     create_key, _, enable = service.splitlines()
     guest.run(create_key)
     lines = ["[Service]", "Environment=ARCHIVE=/mnt/shop", "ReadWritePaths=/mnt/shop"]

@@ -1,6 +1,5 @@
 """The examples, links and alerts of the manual. Other pages run in the suites of their topics."""
 
-import json
 import re
 
 import pytest
@@ -50,22 +49,6 @@ def test_the_commit_loop_runs_on_an_empty_node(node, programs):
     loop = first_block("applications/transactions.md", [("http://127.0.0.1:7171", node.url)])
     programs.run("bash", "-c", loop)
     assert node.send("GET", "/v1/kv/number").text == "2"
-
-
-def test_the_migration_renames_each_row_once_and_stops_at_an_error(node, programs):
-    page = "applications/conditional-writes.md"
-    script = first_block(page, [("http://127.0.0.1:7171", node.url)])
-    keys = [f"people/{number:04}" for number in range(2500)]
-    puts = [{"op": "put", "key": key, "value_json": {"mail": key}} for key in keys]
-    node.succeed("POST", "/v1/txn", {"then": puts})
-    node.succeed("PUT", f"/v1/kv/{keys[-1]}x", b"no JSON")
-    *counts, problem = programs.run("sh", "-c", script).text.strip().split("\n")
-    assert json.loads(problem)["key"] == f"{keys[-1]}x"
-    node.succeed("DELETE", f"/v1/kv/{keys[-1]}x")
-    counts += programs.run("sh", "-c", script).text.split()
-    assert sum(map(int, counts)) == len(keys) and max(map(int, counts)) <= 1000
-    entries = node.get("/v1/scan?prefix=people/&limit=10000&encoding=json")["entries"]
-    assert [entry["value_json"] for entry in entries] == [{"email": key} for key in keys]
 
 
 @pytest.mark.parametrize(

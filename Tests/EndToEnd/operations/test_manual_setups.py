@@ -62,6 +62,17 @@ def test_three_stores_grow_to_six(shell):
     nodes.await_that(lambda: len(stores_with_keys()) == 6, "regions on all stores")
 
 
+def test_a_secure_cluster_starts(shell):
+    ports = {f"717{n}": str(free_port()) for n in range(1, 4)}
+    block = "".join(blocks("setup/security.md#tls", "sh")).replace("10.0.0.2", "127.0.0.1")
+    script = re.sub(r"717\d", lambda found: ports[found[0]], block)
+    check = 'until [ "$(martlet stores | grep -c https:.*voter)" = 3 ]; do sleep 0.2; done'
+    check += "; martlet token list; echo END"
+    nodes = shell.start("bash", "-ec", f"trap 'kill -9 $(jobs -p)' EXIT\n{script}{check}")
+    nodes.await_that(lambda: "END" in nodes.text, "three voters")
+    assert "admin-" in nodes.text
+
+
 def test_the_survivor_of_three_is_recovered(cluster, shell):
     survivor = cluster[0]
     survivor.succeed("PUT", "/v1/kv/a", b"1")
@@ -78,9 +89,11 @@ def test_the_survivor_of_three_is_recovered(cluster, shell):
 
 
 def test_an_upgrade_begins_once_the_node_may_stop(cluster, shell):
-    shell.url = cluster[1].url
-    script = first_block("operations/maintenance.md#upgrades", [("sudo ", "echo ")])
-    assert "may be stopped\napt install" in shell.run("bash", "-ec", script).text
+    shell.url = ",".join(node.url for node in cluster)
+    changes = [("sudo ", "echo "), ("https://THIS_NODE:7171", cluster[1].url)]
+    script = first_block("operations/maintenance.md#upgrades", changes)
+    said = shell.run("bash", "-ec", script).text
+    assert f"store {cluster[1].id} may be stopped\napt install" in said
 
 
 def test_a_cluster_is_measured(start, shell):

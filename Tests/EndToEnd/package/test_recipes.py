@@ -94,10 +94,12 @@ def test_the_page_shows_what_happens(recipes):
 def test_transfers_at_the_same_time_move_what_they_report(db, recipes):
     db.txn(then=[martlet.Put("account/a", "20"), martlet.Put("account/b", "20")])
     orders = [("a", "b", "7"), ("b", "a", "5")] * 6
+    orders = [(*order, str(number)) for number, order in enumerate(orders)]
     started = [recipes.start("python3", "transfer.py", *order) for order in orders]
     has_moved = [process.wait(WAIT_SECONDS) == 0 for process in started]
     change = 5 * sum(has_moved[1::2]) - 7 * sum(has_moved[::2])
     assert sum(has_moved) >= 6 and abs(change) <= 20
+    assert db.delete_range("transfer/") == sum(has_moved)
     assert state(db) == {"account/a": str(20 + change), "account/b": str(20 - change)}
 
 
@@ -105,16 +107,19 @@ def test_a_transfer_survives_a_lost_response(db, recipes, proxy):
     db.txn(then=[martlet.Put("account/a", "100"), martlet.Put("account/b", "0")])
     recipes.url, proxy.steps = proxy.url, ["lose"]
     replays = proxy.node.metric("martlet_txn_replays_total")
-    assert recipes.run("python3", "transfer.py", "a", "b", "30") == (0, "transferred\n")
-    assert state(db) == {"account/a": "70", "account/b": "30"}
+    for _ in range(2):
+        assert recipes.run("python3", "transfer.py", "a", "b", "30", "rent") == (0, "transferred\n")
     assert proxy.node.metric("martlet_txn_replays_total") == replays + 1
+    assert db.delete_range("transfer/") == 1
+    assert state(db) == {"account/a": "70", "account/b": "30"}
 
 
 @pytest.mark.parametrize("order", ["a b -50", "a b 0", "a b 1.5", "a typo 5", "a other 5", "a a 5"])
 def test_no_transfer_creates_or_takes_money(db, recipes, order):
     db.txn(then=[martlet.Put(key, "100") for key in ("account/a", "account/b", "other")])
     before = state(db)
-    status, _ = recipes.run("python3", "transfer.py", *order.split())
+    status, _ = recipes.run("python3", "transfer.py", *order.split(), "rent")
+    db.delete("transfer/rent")
     assert (status, state(db)) == (0 if order == "a a 5" else 1, before)
 
 

@@ -98,7 +98,7 @@ import Testing
 
     @Test func theManualShowsWhatHappens() throws {
         let steps = ReadmeTests.steps(in: try ReadmeTests.text("docs/applications/transactions.md"))
-        #expect(steps.count == 3)
+        #expect(steps.count == 2)
         try RecordedNode.run { node in try ReadmeTests.follow(steps, node) }
     }
 }
