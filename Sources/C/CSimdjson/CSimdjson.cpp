@@ -58,6 +58,8 @@ csimdjson_status csimdjson_parse(
     const uint8_t *bytes, size_t count, size_t depth_max, const uint64_t **tape,
     const uint8_t **strings) {
     if (count == 0) return CSIMDJSON_EMPTY;
+    // Only later versions of simdjson skip a byte order mark, and the caller has skipped the first.
+    if (bytes[0] == 0xEF) return CSIMDJSON_BAD_GRAMMAR;
     try {
         if (!workspace) workspace = std::make_unique<Workspace>();
         Workspace &w = *workspace;
