@@ -66,7 +66,7 @@ def test_a_secure_cluster_starts(shell):
     ports = {f"717{n}": str(free_port()) for n in range(1, 4)}
     block = "".join(blocks("setup/security.md#tls", "sh")).replace("10.0.0.2", "127.0.0.1")
     script = re.sub(r"717\d", lambda found: ports[found[0]], block)
-    check = 'until [ "$(martlet stores | grep -c https:.*voter)" = 3 ]; do sleep 0.2; done'
+    check = 'until [ "$(martlet stores | grep -c https:.*yes)" = 3 ]; do sleep 0.2; done'
     check += "; martlet token list; echo END"
     nodes = shell.start("bash", "-ec", f"trap 'kill -9 $(jobs -p)' EXIT\n{script}{check}")
     nodes.await_that(lambda: "END" in nodes.text, "three voters")
