@@ -120,8 +120,8 @@ package final class IndexPlan {
 extension IndexColumns {
     /// The obstacle of a query without a plan, or with a doubtful one.
     package var obstacleOfFirstColumn: String {
-        "where does not restrict its first column \(declared[0].name.cited) as "
-            + "\(declared[0].type), and order_by does not begin with it"
+        "where does not restrict its first column \(declared[0].name.cited), and order_by does not "
+            + "begin with it, or the query does not give it the type \(declared[0].type)"
     }
 }
 

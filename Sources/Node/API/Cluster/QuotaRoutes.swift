@@ -59,7 +59,8 @@ extension Problem {
         Problem(
             .quotaExceeded,
             "The quota \(name) is exceeded, so nothing was written. Reads and deletes work. Delete "
-                + "keys, or ask an admin to raise the quota. Deleted keys count for up to three "
-                + "more minutes, in /v1/kv after they have left the history (history_seconds).")
+                + "keys, or ask an admin to raise the quota. A key that is deleted from /v1/kv "
+                + "counts until it has left the history (history_seconds, by default ten minutes), "
+                + "and every deleted key for up to three more minutes.")
     }
 }
