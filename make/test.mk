@@ -20,7 +20,7 @@ RUN_STAGES := python3 -B -m make.stages --pure 'test-pure test-sweeps' \
 .PHONY: test test-all ci stress setup-test setup-tools build-tests test-pure test-sweeps \
     test-exchanges test-stalls test-runner $(SERVICE_STAGES) $(TOOL_STAGES) test-page \
     test-javascript test-instructions lint tidy fix openapi test-javascript-long test-many-cores \
-    test-memory-long test-index-uses test-indexes-long test-released-long
+    test-memory-long test-index-uses test-indexes-long test-released-long test-subjects
 
 # Whether this is a part of `make test` without GATE, which needs fewer targets and packages.
 IS_QUICK := $(filter 0,$(MARTLET_ALL_TESTS))
@@ -45,7 +45,7 @@ test-all: lint build-tests ## all tests of the service, the clients, the page, S
 	@$(RUN_STAGES) test-pure \
 	    '$(TOOL_STAGES) test-indexes-long test-released-long $(SERVICE_STAGES) test-runner' \
 	    'test-page test-javascript test-exchanges' test-many-cores test-stalls \
-	    test-instructions test-sweeps sim-fixed
+	    test-subjects test-instructions test-sweeps sim-fixed
 
 # Without CASE and STAGES it takes the real processes of the gate.
 stress: $(if $(STAGES),setup-tools) build-tests ## repeat tests RUNS=20 times beside busy programs
@@ -212,7 +212,11 @@ test-failures: setup-tools $(BUILT_PROGRAM)
 	$(call pytest,.venv,clients,not long)
 
 test-signin-long: setup-tools $(BUILT_PROGRAM)
-	$(call pytest,.venv,signin,long) --ignore $(SUITES)/signin/test_provider.py
+	$(call pytest,.venv,signin,long) $(patsubst %,--ignore $(SUITES)/signin/test_%.py,provider memory)
+
+# A core verifies new JWTs with an eighth of a thread. Beside other stages the test takes too long.
+test-subjects: setup-test $(BUILT_PROGRAM)
+	$(call pytest,.venv,signin/test_memory.py,long)
 
 test-provider: setup-test .build/provider/installed $(BUILT_PROGRAM) ## sign in at a real issuer
 	$(call pytest,.build/provider,signin/test_provider.py,long)
