@@ -45,7 +45,8 @@ class Martlet(Database):
     port_offset = 80
 
     def start(self) -> None:
-        self.node = Node(self.folder, "--cache-size", f"{self.cache_mib}MiB", port=self.port)
+        self.node = Node(self.folder, "--cache-size", f"{self.cache_mib}MiB",
+                         program=self.programs[0], port=self.port)
         self.node.launch()
         self.processes.append(self.node.process)
         self.wait_for(self.port, WAIT_SECONDS)
