@@ -28,8 +28,6 @@ extension JSONValue {
 
     /// Each member and element follows a comma or an opening bracket.
     private static func hasTooManyValues(_ text: UnsafeRawBufferPointer) -> Bool {
-        // A count that includes the strings is enough for most bodies, and is many times faster.
-        guard upperBoundOfValues(in: text) > Limits.jsonValues else { return false }
         var (count, offset, isInString) = (0, 0, false)
         while offset < text.count, count <= Limits.jsonValues {
             switch text[offset] {
@@ -42,17 +40,5 @@ extension JSONValue {
             offset += 1
         }
         return count > Limits.jsonValues
-    }
-
-    private static func upperBoundOfValues(in text: UnsafeRawBufferPointer) -> Int {
-        typealias Block = SIMD16<UInt8>
-        var count = text.count % Block.scalarCount
-        for offset in stride(from: 0, to: text.count - count, by: Block.scalarCount) {
-            let block = text.loadUnaligned(fromByteOffset: offset, as: Block.self)
-            // The two opening brackets differ only in this bit.
-            let marks = (block .== UInt8(ascii: ",")) .| ((block | 0x20) .== UInt8(ascii: "{"))
-            count += Int(Block.zero.replacing(with: 1, where: marks).wrappedSum())
-        }
-        return count
     }
 }
