@@ -49,9 +49,10 @@ extension Region {
                 transaction = transaction.searchForRecord
             }
             if let whole = transaction.rangeBeyondRegion {
+                // A split gives away the lower keys. So if it takes any of these, it also takes the
+                // first, and `refusalAfterWait` refuses the write.
                 let own = whole.intersection(range.keys.versioned)
                 transaction.then = [transaction.then[0].restricted(to: own)]
-                shard.work.writes[found: write].piece = own.isEmpty ? nil : own
             }
             let wall =
                 wall ?? (transaction.isExpiry ? time.ofCommit(at: now) : decisionTime(at: now))

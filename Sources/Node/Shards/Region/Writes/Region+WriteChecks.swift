@@ -39,9 +39,6 @@ extension Region {
         guard isOfThisTerm(task) else { return .noLeader }
         if shard.isBeyondWork(task.place) { return .limitsUsedUp }
         if let refusal = range.refusal(ofWrite: task.command) { return refusal }
-        // Such a command needs only its first key. History: (1) an undo reads the keys of its
-        // region, (2) a split takes half of them, (3) the undo writes them in the parent's log.
-        if let piece = task.piece, !range.writable.versioned.covers(piece) { return .rangeChanging }
         return refusalOfRestore(ofWrite: task.command)
     }
 

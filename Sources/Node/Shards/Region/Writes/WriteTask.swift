@@ -31,8 +31,6 @@ package struct WriteTask: Sendable {
     var pass = Admission.Pass()
     /// Used only by versioned writes.
     var attempt = TransactionAttempt()
-    /// The keys of this region to which an operation was cut (`Transaction.rangeBeyondRegion`).
-    @Rare var piece: KeyRange?
     /// The read of the current value, if the write needed a reader thread.
     var read: PendingRead.Handle?
     /// The term in which that read, or the leadership confirmation, began.

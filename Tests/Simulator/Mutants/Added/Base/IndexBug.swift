@@ -38,6 +38,4 @@ package enum IndexBug: CaseIterable, Sendable {
     case conditionEndsWithStep
     /// A write by a condition commits although a row that it has matched has expired by then.
     case matchOutlivesRow
-    /// An undo or a write with a limit commits although a split has taken some of its keys.
-    case pieceIgnoresSplit
 }

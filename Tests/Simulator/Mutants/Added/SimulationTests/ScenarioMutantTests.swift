@@ -66,7 +66,7 @@ import enum Base.Bug
         ("planner.removalOvertakesSeed", "merges"), ("planner.seedIsNotFlushed", "merges"),
         ("planner.sourcesOutliveMerge", "merges"), ("newLeaderAwaitsNotice", "async"),
         ("cluster.replicaNeedsIntent", "followers"), ("index.comparedRangeIsNotHeld", "conditions"),
-        ("index.matchOutlivesRow", "conditions"), ("index.pieceIgnoresSplit", "conditions"),
+        ("index.matchOutlivesRow", "conditions"), ("writesPassSplit", "conditions"),
         ("cutBackupIsRestored", "backups"), ("restoreClosesNothing", "backups"),
         ("childForgetsRestore", "backups"), ("lateBlockIsLoaded", "backups"),
         ("lostVersionsAreRead", "backups"), ("futureBackupIsRestored", "backups"),
